@@ -2,7 +2,7 @@
  * What the page says and shows, part by part: names, invites, merges and texts from strangers. The
  * page as a whole is in `page.test.ts`.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { MemberInfo } from '../../../src/store/api/members.ts'
 import { inviteLink } from '../../../src/store/engine/invite/invite.ts'
@@ -126,8 +126,8 @@ describe('the union of lines', () => {
   const count = (lines: readonly string[], line: string): number =>
     lines.filter(other => other === line).length
 
-  test('keeps each line as often as the version that has it most', () => {
-    fc.assert(
+  test('keeps each line as often as the version that has it most', async () => {
+    await fc.assert(
       fc.property(carts, versions => {
         const union = linesOf(unionOfLines(versions.map(lines => lines.join('\n'))))
         for (const line of new Set(versions.flat()))
@@ -139,8 +139,8 @@ describe('the union of lines', () => {
     )
   })
 
-  test('of a union with any of its versions is the same union', () => {
-    fc.assert(
+  test('of a union with any of its versions is the same union', async () => {
+    await fc.assert(
       fc.property(carts, versions => {
         const texts = versions.map(lines => lines.join('\n'))
         const union = unionOfLines(texts)
@@ -155,8 +155,8 @@ describe('the union of lines', () => {
 })
 
 describe('text from strangers', () => {
-  test('is shown without anything that hides or reorders it', () => {
-    fc.assert(
+  test('is shown without anything that hides or reorders it', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), text => {
         const shown = textPieces(text, false)
           .map(piece => piece.text)
@@ -208,8 +208,8 @@ describe('members', () => {
     durable
   })
 
-  test('look the same in whatever order they are listed', () => {
-    fc.assert(
+  test('look the same in whatever order they are listed', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.string({ minLength: 1 }), { minLength: 1, maxLength: 20 }),
         ids => {

@@ -138,9 +138,10 @@ function targetOf(
   }
 }
 
+const samples = await Promise.all(Object.values(messagesByType).map(made => some<Message>(made)))
 const messages = [
   ...[...(await Scene.create()).sent.values()].flat(),
-  ...Object.values(messagesByType).flatMap(made => some<Message>(made).slice(0, 3))
+  ...samples.flatMap(ofType => ofType.slice(0, 3))
 ].map(bytesOf)
 
 export const targets: readonly Target[] = [

@@ -1,5 +1,5 @@
 /** Valid values that several formats contain. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import { issueTicket } from '../../../src/dynamo/core/members/ticket.ts'
 import { toldWhole } from '../../../src/dynamo/core/versions/record-values.ts'
@@ -9,15 +9,15 @@ import type { Random } from '../../../src/dynamo/ports/random.ts'
 import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { messagesByType } from '../../setup/dynamo/message-arbitraries.ts'
 
-export function some<Value>(arbitrary: fc.Arbitrary<Value>): readonly Value[] {
+export function some<Value>(arbitrary: fc.Arbitrary<Value>): Promise<readonly Value[]> {
   return fc.sample(arbitrary, { seed: 1, numRuns: 12 })
 }
 
 export const key: Uint8Array = encodeUtf8('cart:42')
 export const signer: MemberSigner = simulatedSigner(peerName(0))
 export const fixedRandom: Random = { bytes: length => new Uint8Array(length).fill(7) }
-export const records: readonly WholeRecord[] = some(messagesByType.replicate).map(({ record }) =>
-  toldWhole(record)
+export const records: readonly WholeRecord[] = (await some(messagesByType.replicate)).map(
+  ({ record }) => toldWhole(record)
 )
 
 const grants = [

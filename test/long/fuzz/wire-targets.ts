@@ -1,6 +1,6 @@
 /** Decoders of what comes over the network. */
 import assert from 'node:assert/strict'
-import type fc from 'fast-check'
+import type * as fc from 'fast-check'
 import { checkAddress, parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
 import { FrameDecoder } from '../../../src/adapters/libp2p/sessions/frame-decoder.ts'
 import {
@@ -27,7 +27,7 @@ import { written, type Target } from './fuzz.ts'
 import { clientTicket, fixedRandom, key, replicaTicket, signer, some } from './samples.ts'
 import { peerListBytesMax } from '../../../src/dynamo/core/limits.ts'
 
-const members = some(messagesByType['view-records']).flatMap(({ records }) => records)
+const members = (await some(messagesByType['view-records'])).flatMap(({ records }) => records)
 const identity = ed25519Identity(fixedRandom.bytes(32))
 const seal = helloSeal([identity], fixedRandom)
 const { peerId } = identity
@@ -37,16 +37,22 @@ const addresses = [
   `/ip4/127.0.0.1/tcp/1/ws/p2p/${peerId}/p2p-circuit/webrtc/p2p/${peerId}`
 ]
 
+const messageTargets = await Promise.all(
+  Object.entries<fc.Arbitrary<Message>>(messagesByType).map(
+    async ([type, messages]): Promise<Target> => ({
+      name: `wire: message ${type}`,
+      seeds: (await some(messages)).map(bytesOf),
+      read: bytes => bytesOf(readMessage(bytes))
+    })
+  )
+)
+
 export const targets: readonly Target[] = [
-  ...Object.entries<fc.Arbitrary<Message>>(messagesByType).map(([type, messages]): Target => ({
-    name: `wire: message ${type}`,
-    seeds: some(messages).map(bytesOf),
-    read: bytes => bytesOf(readMessage(bytes))
-  })),
+  ...messageTargets,
   {
     name: "wire: items of a feed's page",
     form: 'stable',
-    seeds: some(messagesByType.handoff).map(({ entries }) => packItems(noItems, entries)),
+    seeds: (await some(messagesByType.handoff)).map(({ entries }) => packItems(noItems, entries)),
     read: bytes => packItems(noItems, unpackItems(noItems, bytes))
   },
   {

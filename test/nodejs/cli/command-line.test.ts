@@ -2,7 +2,7 @@ import { createServer } from 'node:net'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseInvocation } from '../../../src/cli/shell/invocation/arguments.ts'
 import { didYouMean } from '../../../src/dynamo/core/text/did-you-mean.ts'
@@ -143,7 +143,7 @@ describe('a mistake on the command line', () => {
     )
     const folder = newFolder('words')
     await fc.assert(
-      fc.asyncProperty(name, fc.array(word, { maxLength: 5 }), async (command, words) => {
+      fc.property(name, fc.array(word, { maxLength: 5 }), async (command, words) => {
         const { code, stderr } = await runCommand([command, ...words], { folder })
         expect([0, 64, 69, 74], stderr).toContain(code)
       }),

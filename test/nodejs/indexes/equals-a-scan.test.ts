@@ -2,7 +2,7 @@
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { indexOf } from '../../../src/entry/indexes.ts'
 import {
@@ -165,7 +165,7 @@ test.each([
 ] as const)('on %s', async (_, first, own) => {
   const steps = fc.array(step, { minLength: 20, maxLength: 20 })
   await fc.assert(
-    fc.asyncProperty(steps, each => play(first, own, each)),
+    fc.property(steps, each => play(first, own, each)),
     { numRuns: Number(process.env['INDEX_RUNS'] ?? 2), endOnFailure: true }
   )
 })

@@ -1,5 +1,5 @@
 /** Word search, conflicts and needed files on real peers. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { conflictsOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
 import {
@@ -43,7 +43,7 @@ test('a search equals a scan, after any puts and deletes', async () => {
   const notes = searchOf(log, ({ note }) => note)
   const byTime = searchOf(log, ({ note }) => [note, undefined], { orderBy: ({ at }) => at })
   await fc.assert(
-    fc.asyncProperty(fc.array(edit, { maxLength: 4 }), words(2), async (edits, typed) => {
+    fc.property(fc.array(edit, { maxLength: 4 }), words(2), async (edits, typed) => {
       for (const [id, entry] of edits) await (entry ? log.put(id, entry) : log.delete(id))
       const entries = (await log.entries()).entries.filter(each => has(each.value.note, typed))
       expect(idsOf(await notes.entries(typed)).toSorted()).toEqual(idsOf({ entries }))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder } from '../../../src/adapters/libp2p/sessions/frame-decoder.ts'
 import { concatBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
@@ -43,8 +43,8 @@ describe('the frame decoder', () => {
     expect(kept.map(({ buffer }) => [...new Uint8Array(buffer)])).toEqual([[1, 2]])
   })
 
-  test('delivers the same frames however the stream is chunked', () => {
-    fc.assert(
+  test('delivers the same frames however the stream is chunked', async () => {
+    await fc.assert(
       fc.property(
         fc.array(payload, { maxLength: 20 }),
         fc.array(fc.nat(), { maxLength: 40 }),

@@ -1,5 +1,5 @@
 import zlib from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { prefixEnd } from '../../../src/adapters/rows/scan-bounds.ts'
 import { crc32c, decodeRow, valueBytesOf } from '../../../src/adapters/rows/row-checksum.ts'
@@ -17,8 +17,8 @@ test('the checksum is CRC-32C: the check value of "123456789"', () => {
   )
 })
 
-test('long inputs, which are read in words, get the checksums that their bytes get one by one', () => {
-  fc.assert(
+test('long inputs, which are read in words, get the checksums that their bytes get one by one', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 250, maxLength: 600 }), fc.nat(9), (whole, offset) => {
       const input = whole.subarray(offset)
       expect(crc32c(input, ~0)).toBe(
@@ -29,8 +29,8 @@ test('long inputs, which are read in words, get the checksums that their bytes g
   )
 })
 
-test('a row gives its value back', () => {
-  fc.assert(
+test('a row gives its value back', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, (key, value) => {
       const row = encodeRow(key, value)
       expect(decodeRow(key, row)).toEqual(value)
@@ -39,8 +39,8 @@ test('a row gives its value back', () => {
   )
 })
 
-test('a flipped bit, a cut row and a row of another key are noticed', () => {
-  fc.assert(
+test('a flipped bit, a cut row and a row of another key are noticed', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, fc.nat(), (key, value, position) => {
       const row = encodeRow(key, value)
       const flipped = row.slice()
@@ -53,8 +53,8 @@ test('a flipped bit, a cut row and a row of another key are noticed', () => {
   )
 })
 
-test('keys encoded as strings keep their equality and order, and round-trip', () => {
-  fc.assert(
+test('keys encoded as strings keep their equality and order, and round-trip', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       const order = toMapKey(a) < toMapKey(b) ? -1 : toMapKey(a) > toMapKey(b) ? 1 : 0
       expect(order).toBe(Math.sign(compareBytes(a, b)))
@@ -63,8 +63,8 @@ test('keys encoded as strings keep their equality and order, and round-trip', ()
   )
 })
 
-test('the end of a prefix sorts after all keys with that prefix, and before all later keys', () => {
-  fc.assert(
+test('the end of a prefix sorts after all keys with that prefix, and before all later keys', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 4, min: 250 }),
       fc.uint8Array({ maxLength: 4, min: 250 }),

@@ -1,5 +1,5 @@
 /** Two people order the same cards while they cannot reach each other. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { inColumns, move, place, placeFor, type Destination } from '../../../src/entry/order.ts'
 import { record, register, text, type Peer } from '../../../src/entry/public.ts'
@@ -151,7 +151,8 @@ test(
     const steps = fc.array(step, { maxLength: 6 })
     let boards = 0
     await fc.assert(
-      fc.asyncProperty(steps, steps, async (...plans) => {
+      fc.property(steps, steps, async (adaSteps, benSteps) => {
+        const plans = [adaSteps, benSteps]
         const { ada, ben, meet } = await apart(users, `board ${boards++}`)
         for (const [user, board] of [ada, ben].entries())
           for (const { id, ...to } of plans[user] ?? [])

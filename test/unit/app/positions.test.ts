@@ -2,7 +2,7 @@
  * The order of items on one device: where they go, and how long their positions get.
  * `order.test.ts` has several devices.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { positionBetween, rankOf } from '../../../src/app/order/positions.ts'
 import {
@@ -134,8 +134,8 @@ const anyPosition = fc.oneof(
 )
 const anyMoves = fc.array(fc.record({ item: fc.nat(12), index: fc.nat(12) }), { maxLength: 25 })
 
-test('among equal, missing and damaged positions, a move puts its item where it was to go, and moves no other', () => {
-  fc.assert(
+test('among equal, missing and damaged positions, a move puts its item where it was to go, and moves no other', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyPosition, { maxLength: 4 }),
       fc.array(fc.nat(), { maxLength: 8 }),

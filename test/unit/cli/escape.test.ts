@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   keyText,
@@ -23,8 +23,8 @@ const anyText = fc.oneof(
 )
 
 describe('printed text', () => {
-  test('has no character that can act on a terminal', () => {
-    fc.assert(
+  test('has no character that can act on a terminal', async () => {
+    await fc.assert(
       fc.property(anyText, text => {
         expect(printable(text)).not.toMatch(unsafe)
         expect(printableLines(text).replaceAll('\n', '')).not.toMatch(unsafe)
@@ -37,8 +37,8 @@ describe('printed text', () => {
       expect(printable(text)).toBe(text)
   })
 
-  test('stays the same JSON', () => {
-    fc.assert(
+  test('stays the same JSON', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(anyText, anyText), value => {
         expect(JSON.parse(printableJson(value))).toEqual(JSON.parse(JSON.stringify(value)))
       })
@@ -47,9 +47,9 @@ describe('printed text', () => {
 })
 
 describe('printed keys', () => {
-  test('are different for different keys', () => {
+  test('are different for different keys', async () => {
     const keys = fc.uint8Array({ maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(keys, keys, (a, b) => {
         expect(keyText(a) === keyText(b)).toBe(Buffer.from(a).equals(b))
         expect(keyText(a)).not.toMatch(unsafe)
@@ -58,7 +58,7 @@ describe('printed keys', () => {
     )
   })
 
-  test('are the same keys when they are typed', () => {
+  test('are the same keys when they are typed', async () => {
     const part = fc.uint8Array({ minLength: 1, maxLength: 6 })
     const text = fc.string({ unit: 'binary', minLength: 1 }).map(chosen => Buffer.from(chosen))
     const parts = fc.oneof(part, text)
@@ -66,7 +66,7 @@ describe('printed keys', () => {
       parts,
       fc.tuple(parts, parts).map(([list, item]) => itemKey(list, item))
     )
-    fc.assert(
+    await fc.assert(
       fc.property(key, bytes => {
         expect(Buffer.from(typedKey(keyText(bytes), 'KEY')).equals(bytes)).toBe(true)
       }),
@@ -74,8 +74,8 @@ describe('printed keys', () => {
     )
   })
 
-  test('that were quoted are quoted again, so that two keys cannot be confused', () => {
-    fc.assert(
+  test('that were quoted are quoted again, so that two keys cannot be confused', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 6 }), key => {
         const printed = keyText(key)
         if (printed !== Buffer.from(key).toString())

@@ -10,7 +10,7 @@ import {
   eq,
   type Collection as Table
 } from '@tanstack/db'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inOrder, place, placeFor } from '../../../src/entry/order.ts'
 import {
@@ -146,7 +146,7 @@ describe('reading', () => {
       )
     )
     await fc.assert(
-      fc.asyncProperty(writes, async all => {
+      fc.property(writes, async all => {
         await Promise.all(
           all.map(([id, value]) => (value === null ? numbers.delete(id) : numbers.put(id, value)))
         )

@@ -211,7 +211,7 @@ test('after any patches, readers with any limits show the front of the list, and
     isFirst: fc.boolean(),
     joins: fc.integer({ min: 1, max: 9 })
   })
-  const run = fc.asyncProperty(
+  const run = fc.property(
     fc.array(step, { maxLength: 8 }),
     fc.boolean(),
     async (steps, reverse) => {

@@ -1,7 +1,7 @@
 /**
  * A body means what its client meant, or is refused: its syntax, its kind of patch and its numbers.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { faultsIn } from '../../../../src/app/runtime/json-faults.ts'
@@ -38,7 +38,7 @@ describe('bad JSON', () => {
       expect(await send('PUT', path, body), said).toMatchObject({ status: 400, json: saying(said) })
   })
 
-  test('is exactly what JSON.parse refuses', () => {
+  test('is exactly what JSON.parse refuses', async () => {
     const pieces = fc.constantFrom(
       ...'{}[],:"\\ \n\t01-.eE+u/'.split(''),
       'true',
@@ -64,7 +64,7 @@ describe('bad JSON', () => {
     }
     const agrees = (text: string): boolean =>
       isParsed(text) === [...faultsIn(text)].every(({ kind }) => kind === 'number')
-    fc.assert(fc.property(fc.oneof(damaged, fc.string({ unit: pieces })), agrees), {
+    await fc.assert(fc.property(fc.oneof(damaged, fc.string({ unit: pieces })), agrees), {
       numRuns: 2000
     })
   })
@@ -174,7 +174,7 @@ describe('a number', () => {
       1,
       '"1e400'
     ])
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.double({ noNaN: true, noDefaultInfinity: true }),
         double => [...faultsIn(String(double))].length === 0

@@ -1,5 +1,5 @@
 /** Keys and lists over HTTP, and the description of all routes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { routes } from '../../../../src/app/http/routes.ts'
 import { keyBytesMax, siblingsMax, valueBytesMax } from '../../../../src/dynamo/core/limits.ts'
@@ -121,7 +121,7 @@ test('any name reaches exactly its key: in the path, and in the query', async ()
     for (const path of inPath) expect((await send('GET', path)).text).toBe(value)
   }
   for (const name of known) await reaches(name)
-  await fc.assert(fc.asyncProperty(fc.string({ unit: 'binary', minLength: 1 }), reaches), {
+  await fc.assert(fc.property(fc.string({ unit: 'binary', minLength: 1 }), reaches), {
     numRuns: 10
   })
   await send('PUT', '/keys/user:4/a+b/%80', 'bytes')

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { parse } from 'csv-parse/sync'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { guarded, unguarded } from '../../../../src/app/csv/formulas.ts'
 import { startServer } from '../../../../src/entry/server.ts'
@@ -376,9 +376,9 @@ test('an exported table runs no formula, and comes back as it was', async () => 
   })
 })
 
-test('the apostrophes against formulas can be taken off any text', () => {
+test('the apostrophes against formulas can be taken off any text', async () => {
   const unit = fc.constantFrom(...`'"=-@;,\t\n a(`.split(''))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), text => {
       expect(unguarded(guarded(text))).toBe(text)
       expect(guarded(text)).not.toMatch(/^[-@\t\n]|(^|[,;\t\n])"*(=|[-@]a*\()/)

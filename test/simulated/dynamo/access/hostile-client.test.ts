@@ -1,5 +1,5 @@
 /** A client with a valid ticket sends what its own code never would. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { encodeUtf8 as bytes } from '../../../../src/dynamo/core/bytes/codec.ts'
 import { actorOf, type PeerId, type ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
@@ -121,7 +121,10 @@ test('no message of the table lets a client without grants read, store or change
     'visit'
   ])
   for (const type of Object.keys(messages) as Message['type'][])
-    for (const message of fc.sample<Message>(messagesByType[type], { numRuns: 20, seed: 1 })) {
+    for (const message of await fc.sample<Message>(messagesByType[type], {
+      numRuns: 20,
+      seed: 1
+    })) {
       const effects = peer.io.begin(peer.io.now)
       peer.receive(client, message)
       if (!open.includes(type))

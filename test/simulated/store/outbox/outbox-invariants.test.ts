@@ -1,5 +1,5 @@
 /** A broken invariant of the outbox stops the peer, and no row or call can break one. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { encodeUtf8 } from '../../../../src/dynamo/core/bytes/codec.ts'
 import { assert, isBrokenInvariant, isStoreError } from '../../../../src/dynamo/core/errors.ts'
@@ -275,7 +275,7 @@ test.each(Object.entries(kinds))(
       fc.array(anyRow, { maxLength: 10 }),
       fc.array(anyStep, { minLength: 5, maxLength: 25, size: 'max' })
     ]
-    await fc.assert(fc.asyncProperty(rows, steps, run), { numRuns: sample(160) })
+    await fc.assert(fc.property(rows, steps, run), { numRuns: sample(160) })
     // The rows had every stage, and some were refused as damaged.
     expect(loadedStages).toEqual(new Set(['waiting', 'held', 'delivered', 'refused', undefined]))
   }

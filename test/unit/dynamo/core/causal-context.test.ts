@@ -38,8 +38,8 @@ const union = (...sets: readonly (readonly Dot[])[]): readonly string[] =>
   everyDot.filter(each => sets.flat().some(held => compareDots(held, each) === 0)).map(formatDot)
 
 describe('a causal context', () => {
-  test('is a set of dots: it covers what was put in and nothing else, in whatever order', () => {
-    fc.assert(
+  test('is a set of dots: it covers what was put in and nothing else, in whatever order', async () => {
+    await fc.assert(
       fc.property(dots, held => {
         expect(covered(withDots(emptyContext, held))).toEqual(union(held))
         expect(withDots(emptyContext, held.toReversed())).toEqual(withDots(emptyContext, held))
@@ -47,8 +47,8 @@ describe('a causal context', () => {
     )
   })
 
-  test('joins like sets', () => {
-    fc.assert(
+  test('joins like sets', async () => {
+    await fc.assert(
       fc.property(dots, dots, (left, right) => {
         const [x, y] = [withDots(emptyContext, left, 1), withDots(emptyContext, right, 1)]
         expect(covered(joinContexts(x, y))).toEqual(union(left, right))
@@ -58,8 +58,8 @@ describe('a causal context', () => {
     )
   })
 
-  test('descends from another exactly when it covers all of it, and equals it exactly when both do', () => {
-    fc.assert(
+  test('descends from another exactly when it covers all of it, and equals it exactly when both do', async () => {
+    await fc.assert(
       fc.property(dots, dots, (left, right) => {
         const [x, y] = [withDots(emptyContext, left, 1), withDots(emptyContext, right, 1)]
         expect(descends(x, y)).toBe(covered(y).every(each => covered(x).includes(each)))
@@ -70,8 +70,8 @@ describe('a causal context', () => {
     )
   })
 
-  test('has a canonical form: it is sorted, and loose dots come after a gap', () => {
-    fc.assert(
+  test('has a canonical form: it is sorted, and loose dots come after a gap', async () => {
+    await fc.assert(
       fc.property(dots, held => {
         const { vector, loose } = withDots(emptyContext, held)
         expect(
@@ -160,7 +160,7 @@ describe('a truncated context', () => {
     expect(truncated(loose, [], 3, 4)).toBe(loose)
   })
 
-  test('is the same in whatever order contexts are joined and truncated', () => {
+  test('is the same in whatever order contexts are joined and truncated', async () => {
     const vectors = fc.uniqueArray(
       fc.record({ actor: fc.nat({ max: 9 }), counter: fc.integer({ min: 1, max: 3 }) }),
       {
@@ -184,9 +184,9 @@ describe('a truncated context', () => {
           }),
         emptyContext
       )
-    fc.assert(
-      fc.property(vectors, vectors, vectors, (...lists) => {
-        const [x, y, z] = lists.map(contextOf) as [CausalContext, CausalContext, CausalContext]
+    await fc.assert(
+      fc.property(vectors, vectors, vectors, (first, second, third) => {
+        const [x, y, z] = [contextOf(first), contextOf(second), contextOf(third)]
         const join = (left: CausalContext, right: CausalContext): CausalContext =>
           truncated(joinContexts(left, right), [], 3)
         const all = truncated(joinContexts(joinContexts(x, y), z), [], 3)

@@ -31,8 +31,8 @@ const anyMembers = fc
   )
 
 describe('what moves', () => {
-  test('is the difference between two rings: each new owner of a partition gets it from previous owners', () => {
-    fc.assert(
+  test('is the difference between two rings: each new owner of a partition gets it from previous owners', async () => {
+    await fc.assert(
       fc.property(anyMembers, anyMembers, (first, second) => {
         const small = { ...options, partitions: 64 }
         const [before, after] = [createRing(first, small), createRing(second, small)]

@@ -176,8 +176,8 @@ describe('a context that get or put never returned', () => {
     expect(codeOf(() => openContext(open, key, token))).toBe('ERR_CONTEXT_MALFORMED')
   })
 
-  test('random bytes are malformed', () => {
-    fc.assert(
+  test('random bytes are malformed', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 200 }),
         bytes => codeOf(() => openContext(open, key, bytes)) === 'ERR_CONTEXT_MALFORMED'
@@ -186,8 +186,8 @@ describe('a context that get or put never returned', () => {
     )
   })
 
-  test('random texts are malformed', () => {
-    fc.assert(
+  test('random texts are malformed', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ maxLength: 200 }),
         text => codeOf(() => openContext(open, key, text)) === 'ERR_CONTEXT_MALFORMED'

@@ -15,8 +15,8 @@ const steps = fc.array(
 )
 
 describe('the deadline queue', () => {
-  test('returns the earliest deadline, and takes due items in time order', () => {
-    fc.assert(
+  test('returns the earliest deadline, and takes due items in time order', async () => {
+    await fc.assert(
       fc.property(steps, taken => {
         const queue = new DeadlineQueue<number>()
         let model: number[] = []

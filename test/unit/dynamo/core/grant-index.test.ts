@@ -1,13 +1,13 @@
 /** The index of a ticket's grants answers as a look at each grant would. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../../src/dynamo/core/bytes/codec.ts'
 import { grantsKey, keepsReading, type Grant } from '../../../../src/dynamo/core/members/grants.ts'
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', '/', ':'), maxLength: 4 })
 
-test('a key is granted exactly if some grant with that right ends at one of its separators', () => {
-  fc.assert(
+test('a key is granted exactly if some grant with that right ends at one of its separators', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ prefix: name, read: fc.boolean(), write: fc.boolean() })),
       name,

@@ -34,10 +34,10 @@ describe('a head start', () => {
     expect(ofWeights([1, 1, 1, 4, 1], [0, 1, 2, 3, 3])).toEqual([1, 1, 1, 1, 1])
   })
 
-  test('is above 0 and at most 1 for all weights and sizes, in exact 4,096ths', () => {
+  test('is above 0 and at most 1 for all weights and sizes, in exact 4,096ths', async () => {
     const weights = fc.array(fc.integer({ min: 1, max: 64 }), { minLength: 1, maxLength: 60 })
     const partitions = fc.integer({ min: 3, max: 16 }).map(bits => 2 ** bits)
-    fc.assert(
+    await fc.assert(
       fc.property(weights, partitions, fc.integer({ min: 1, max: 16 }), (given, count, owners) => {
         const starts = headStarts({
           partitions: count,

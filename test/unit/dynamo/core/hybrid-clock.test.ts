@@ -11,8 +11,8 @@ describe('the time of a write', () => {
     expect(wallTimeMs(hybridTime(NOVEMBER_2026, []))).toBe(NOVEMBER_2026)
   })
 
-  test('is later than that of every sibling, whatever the clocks of their writers said', () => {
-    fc.assert(
+  test('is later than that of every sibling, whatever the clocks of their writers said', async () => {
+    await fc.assert(
       fc.property(wall, fc.array(wall), (reading, others) => {
         const beside = others.map(other => hybridTime(other, []))
         const time = hybridTime(reading, beside)

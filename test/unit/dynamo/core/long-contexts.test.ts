@@ -1,5 +1,5 @@
 /** The contexts of full replication: their limit, and their agreement with short contexts. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Actor, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
 import { longContextActorsMax } from '../../../../src/dynamo/core/limits.ts'
@@ -40,9 +40,9 @@ test('a context is not marked before a merge would forget an actor', () => {
   expect(mergeAtFullReplica(afterVisits(2), afterVisits(65))).toEqual(afterVisits(65))
 })
 
-test('concurrent histories merge in any order, and have the hash of their short form', () => {
+test('concurrent histories merge in any order, and have the hash of their short form', async () => {
   const visits = fc.integer({ min: 1, max: 90 })
-  fc.assert(
+  await fc.assert(
     fc.property(visits, fc.array(visits, { minLength: 2, maxLength: 5 }), (shared, lengths) => {
       const copies = lengths.map((length, at) => afterVisits(shared + length, at + 1, shared))
       const merged = copies.reduce(mergeAtFullReplica)

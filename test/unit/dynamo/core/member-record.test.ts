@@ -348,8 +348,8 @@ describe('bytes of member records', () => {
     }
   })
 
-  test('with a flipped bit are refused or are the canonical form of another record', () => {
-    fc.assert(
+  test('with a flipped bit are refused or are the canonical form of another record', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: bytes.length * 8 - 1 }), bit => {
         const flipped = bytes.slice()
         flipped[bit >> 3] = (flipped[bit >> 3] as number) ^ (1 << (bit & 7))

@@ -99,8 +99,8 @@ describe('merging member records', () => {
     expect(viewOf(one, other).get(xena)).toEqual(viewOf(other, one).get(xena))
   })
 
-  test('is commutative, associative and idempotent: any order and repetition give the same view', () => {
-    fc.assert(
+  test('is commutative, associative and idempotent: any order and repetition give the same view', async () => {
+    await fc.assert(
       fc.property(shuffled, ({ records, order }) => {
         const again = viewOf(...order)
         expect(again.all()).toEqual(viewOf(...records).all())
@@ -110,9 +110,9 @@ describe('merging member records', () => {
     )
   })
 
-  test('merging whole views in any grouping gives the same view', () => {
+  test('merging whole views in any grouping gives the same view', async () => {
     const some = fc.array(anyRecord, { maxLength: 5 }).map(records => viewOf(...records))
-    fc.assert(
+    await fc.assert(
       fc.property(some, some, some, (a, b, c) => {
         const leftFirst = merge(merge(a, ...b.all()), ...c.all())
         const rightFirst = merge(a, ...merge(b, ...c.all()).all())

@@ -83,8 +83,8 @@ function trieOf(model: ReadonlyMap<string, Uint8Array>): MerkleTrie {
 const depths = [4, 8, 12, 28, 32, 36, 40, 44, 48]
 
 describe('a Merkle trie', () => {
-  test('holds what a map holds after the same changes, below every prefix', () => {
-    fc.assert(
+  test('holds what a map holds after the same changes, below every prefix', async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 1500, size: 'max' }), changes => {
         const trie = new MerkleTrie(partitions)
         const model = new Map<string, Uint8Array>()
@@ -111,8 +111,8 @@ describe('a Merkle trie', () => {
     )
   })
 
-  test('depends on its entries alone, not on the history of changes', () => {
-    fc.assert(
+  test('depends on its entries alone, not on the history of changes', async () => {
+    await fc.assert(
       fc.property(
         fc.array(change, { maxLength: 1500, size: 'max' }),
         fc.array(change, { maxLength: 100, size: 'max' }),
@@ -160,7 +160,7 @@ describe('a Merkle trie', () => {
     expect(new Set(sums).size).toBe(sums.length)
   })
 
-  test('has the same sums when partitions are known by their sums alone, through changes and loads', () => {
+  test('has the same sums when partitions are known by their sums alone, through changes and loads', async () => {
     const step = fc.oneof(
       { weight: 8, arbitrary: change.map(one => ({ what: 'change' as const, one, partition: 0 })) },
       {
@@ -172,7 +172,7 @@ describe('a Merkle trie', () => {
         })
       }
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 600, size: 'max' }), steps => {
         const [trie, whole] = [new MerkleTrie(partitions), new MerkleTrie(partitions)]
         const model = new Map<string, Uint8Array>()

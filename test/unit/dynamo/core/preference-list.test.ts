@@ -11,8 +11,8 @@ const seedsOf = (count: number, weight = 1) =>
   peers(count).map(peer => tokenSeeds('shop', peer.peerId, weight))
 
 describe('a walk', () => {
-  test('has every peer once, nearest token first', () => {
-    fc.assert(
+  test('has every peer once, nearest token first', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 40 }), fc.nat(63), (count, partition) => {
         const seeds = seedsOf(count)
         const walk = new Walk(

@@ -42,8 +42,8 @@ function stateOf(peer: PeerId, taken: readonly Step[]): string {
 }
 
 describe('the quorum tally', () => {
-  test('keeps each peer in exactly the state that its answers imply', () => {
-    fc.assert(
+  test('keeps each peer in exactly the state that its answers imply', async () => {
+    await fc.assert(
       fc.property(steps, taken => {
         const tally = tallied(2, taken)
         for (const peer of names) {
@@ -61,8 +61,8 @@ describe('the quorum tally', () => {
     )
   })
 
-  test('is short when the peers asked can no longer form a quorum', () => {
-    fc.assert(
+  test('is short when the peers asked can no longer form a quorum', async () => {
+    await fc.assert(
       fc.property(steps, fc.integer({ min: 1, max: 5 }), (taken, needed) => {
         const states = names.map(peer => stateOf(peer, taken))
         const yes = states.filter(state => state === 'acknowledged').length

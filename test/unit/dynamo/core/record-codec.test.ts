@@ -85,8 +85,8 @@ function written(body: (out: Writer) => void): Uint8Array {
 }
 
 describe('record bytes', () => {
-  test('give the same record back', () => {
-    fc.assert(
+  test('give the same record back', async () => {
+    await fc.assert(
       fc.property(records, record => {
         expect(decodeRecord(encodeRecord(record))).toEqual(record)
       }),
@@ -132,8 +132,8 @@ describe('record bytes', () => {
     expect(decoded(new Uint8Array())).toBe('ERR_WIRE_MALFORMED')
   })
 
-  test('with a flipped bit are refused with a typed error or are the canonical form of another record', () => {
-    fc.assert(
+  test('with a flipped bit are refused with a typed error or are the canonical form of another record', async () => {
+    await fc.assert(
       fc.property(records, fc.nat(), fc.nat({ max: 7 }), (record, position, bit) => {
         const bytes = encodeRecord(record)
         const index = position % bytes.length
@@ -144,8 +144,8 @@ describe('record bytes', () => {
     )
   })
 
-  test('of any kind never lead to anything but a typed error or a canonical record', () => {
-    fc.assert(
+  test('of any kind never lead to anything but a typed error or a canonical record', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), bytes => {
         expect(isStrict(bytes)).toBe(true)
       }),

@@ -45,8 +45,8 @@ function withAll(other: StoredRecord, whole: StoredRecord, held: StoredRecord): 
 }
 
 describe('a record in parts', () => {
-  test('is complete at a replica that receives its missing parts in order', () => {
-    fc.assert(
+  test('is complete at a replica that receives its missing parts in order', async () => {
+    await fc.assert(
       fc.property(wholeAndOther, ([whole, other]) => {
         const parts = missingParts(whole, other, smallest, everything).map(({ record }) => record)
         const held = received(other, parts)
@@ -58,28 +58,32 @@ describe('a record in parts', () => {
     )
   })
 
-  test('drops no sibling before its successor arrives, even if parts are reordered, duplicated or lost', () => {
-    fc.assert(
-      fc.property(wholeAndOther, fc.infiniteStream(fc.nat()), ([whole, other], chance) => {
-        const parts = missingParts(whole, other, smallest, everything).map(({ record }) => record)
-        const arrived = [...parts, ...parts].filter(() => (chance.next().value as number) % 3 > 0)
-        const held = received(
-          other,
-          arrived.toSorted(() => ((chance.next().value as number) % 3) - 1)
-        )
-        expect(isWhole(held)).toBe(true)
-        const names = (sibling: Sibling): readonly string[] =>
-          [sibling, ...sibling.superseded].map(({ dot }) => formatDot(dot))
-        const known = new Set(held.siblings.flatMap(names))
-        const isAll = recordHash(held) === recordHash(mergeRecords(other, whole))
-        for (const { dot } of other.siblings) if (!isAll) expect(known).toContain(formatDot(dot))
-      }),
+  test('drops no sibling before its successor arrives, even if parts are reordered, duplicated or lost', async () => {
+    await fc.assert(
+      fc.property(
+        wholeAndOther,
+        fc.iterator(fc.nat(), { minLength: Infinity }),
+        ([whole, other], chance) => {
+          const parts = missingParts(whole, other, smallest, everything).map(({ record }) => record)
+          const arrived = [...parts, ...parts].filter(() => (chance.next().value as number) % 3 > 0)
+          const held = received(
+            other,
+            arrived.toSorted(() => ((chance.next().value as number) % 3) - 1)
+          )
+          expect(isWhole(held)).toBe(true)
+          const names = (sibling: Sibling): readonly string[] =>
+            [sibling, ...sibling.superseded].map(({ dot }) => formatDot(dot))
+          const known = new Set(held.siblings.flatMap(names))
+          const isAll = recordHash(held) === recordHash(mergeRecords(other, whole))
+          for (const { dot } of other.siblings) if (!isAll) expect(known).toContain(formatDot(dot))
+        }
+      ),
       { numRuns: sample(3000) }
     )
   })
 
-  test('is one part while it is small', () => {
-    fc.assert(
+  test('is one part while it is small', async () => {
+    await fc.assert(
       fc.property(wholeAndOther, ([whole]) => {
         const parts = missingParts(whole, emptyRecord, partBytesMaxDefault)
         expect(parts).toEqual(whole === emptyRecord ? [] : [{ record: whole, hasValues: true }])
@@ -87,8 +91,8 @@ describe('a record in parts', () => {
     )
   })
 
-  test('comes in a bounded number of rounds that each bring one part', () => {
-    fc.assert(
+  test('comes in a bounded number of rounds that each bring one part', async () => {
+    await fc.assert(
       fc.property(wholeAndOther, ([whole, other]) => {
         let held = other
         for (let round = 0; round <= whole.siblings.length; round++) {

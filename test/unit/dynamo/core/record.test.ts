@@ -57,15 +57,15 @@ const threeRecords: fc.Arbitrary<readonly StoredRecord[]> = operations.map(steps
 const bytesOf = (record: StoredRecord): string => toHex(encodeRecord(record))
 
 describe('records against the model of true causal histories', () => {
-  test('siblings are the maximal events of the true history, whatever is interleaved', () => {
-    fc.assert(
+  test('siblings are the maximal events of the true history, whatever is interleaved', async () => {
+    await fc.assert(
       fc.property(operations, steps => followsModel(steps)),
       { numRuns: sample(10_000) }
     )
   })
 
-  test('the same holds on a single replica and on six', () => {
-    fc.assert(
+  test('the same holds on a single replica and on six', async () => {
+    await fc.assert(
       fc.property(operations, fc.constantFrom(1, 2, 6), (steps, replicas) =>
         followsModel(steps, { replicas })
       ),
@@ -73,18 +73,18 @@ describe('records against the model of true causal histories', () => {
     )
   })
 
-  test('the model catches an actor that goes on numbering after its copy was lost', () => {
-    const reused = fc.check(
+  test('the model catches an actor that goes on numbering after its copy was lost', async () => {
+    const reused = fc.assert(
       fc.property(operations, steps => followsModel(steps, { reusesEpochs: true })),
       { numRuns: sample(8000) }
     )
-    expect(reused.failed).toBe(true)
+    await expect(reused).rejects.toThrow('Property failed')
   })
 })
 
 describe('merging', () => {
-  test('is commutative, associative and idempotent', () => {
-    fc.assert(
+  test('is commutative, associative and idempotent', async () => {
+    await fc.assert(
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord, c = emptyRecord]) => {
         expect(bytesOf(mergeRecords(a, b))).toBe(bytesOf(mergeRecords(b, a)))
         expect(bytesOf(mergeRecords(mergeRecords(a, b), c))).toBe(
@@ -97,8 +97,8 @@ describe('merging', () => {
     )
   })
 
-  test('returns the same object if one record already contains the other', () => {
-    fc.assert(
+  test('returns the same object if one record already contains the other', async () => {
+    await fc.assert(
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord]) => {
         const both = mergeRecords(a, b)
         expect(mergeRecords(both, a)).toBe(both)
@@ -110,8 +110,8 @@ describe('merging', () => {
     )
   })
 
-  test('comparison, hash and merge agree', () => {
-    fc.assert(
+  test('comparison, hash and merge agree', async () => {
+    await fc.assert(
       fc.property(threeRecords, ([a = emptyRecord, b = emptyRecord]) => {
         const both = bytesOf(mergeRecords(a, b))
         const [isA, isB] = [both === bytesOf(a), both === bytesOf(b)]
@@ -124,8 +124,8 @@ describe('merging', () => {
     )
   })
 
-  test('keeps siblings sorted and inside the context', () => {
-    fc.assert(
+  test('keeps siblings sorted and inside the context', async () => {
+    await fc.assert(
       fc.property(threeRecords, records => {
         for (const { context, siblings } of records) {
           expect(siblings.every(({ dot }) => covers(context, dot))).toBe(true)

@@ -50,8 +50,8 @@ const enough = fc
   })
 
 describe('deferred acceptance', () => {
-  test('leaves no partition and peer that would both rather have each other', () => {
-    fc.assert(
+  test('leaves no partition and peer that would both rather have each other', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: PARTITIONS }), { minLength: 2, maxLength: 20 }),
         fc.integer({ min: 1, max: 4 }),
@@ -88,8 +88,8 @@ describe('deferred acceptance', () => {
 })
 
 describe('augmenting paths', () => {
-  test('complete every partition whenever the capacities allow it', () => {
-    fc.assert(
+  test('complete every partition whenever the capacities allow it', async () => {
+    await fc.assert(
       fc.property(enough, fc.boolean(), ({ owners, limits }, matchedFirst) => {
         const walk = walkOf(limits.length)
         const placement = placementOf(limits, owners)
@@ -148,8 +148,8 @@ describe('capacities', () => {
       }
     })
 
-  test('are enough for all owners and for the durable ones, and nobody has more than every partition', () => {
-    fc.assert(
+  test('are enough for all owners and for the durable ones, and nobody has more than every partition', async () => {
+    await fc.assert(
       fc.property(question, asked => {
         const limits = capacities(asked)
         const sum = (numbers: readonly number[]): number =>

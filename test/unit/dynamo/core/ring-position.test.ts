@@ -30,8 +30,8 @@ describe('partitionOf', () => {
     expect(partitionOf(fromHex(hex) as Uint8Array, partitions)).toBe(expected)
   })
 
-  test('is the whole position divided into equal arcs', () => {
-    fc.assert(
+  test('is the whole position divided into equal arcs', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 16, maxLength: 16 }),
         fc.integer({ min: 0, max: 16 }),

@@ -60,8 +60,8 @@ const durableOwnersOf = (owners: readonly PeerId[], members: readonly RingMember
   owners.filter(owner => members.some(each => each.peerId === owner && each.durable)).length
 
 describe('any ring', () => {
-  test('gives every partition min(N, members) distinct owners, all of them members with a weight', () => {
-    fc.assert(
+  test('gives every partition min(N, members) distinct owners, all of them members with a weight', async () => {
+    await fc.assert(
       fc.property(membership, someOptions, (members, chosen) => {
         const ring = createRing(members, chosen)
         const able = new Set(members.filter(each => each.weight > 0).map(each => each.peerId))
@@ -77,8 +77,8 @@ describe('any ring', () => {
     )
   })
 
-  test('is the same in whatever order the members are given', () => {
-    fc.assert(
+  test('is the same in whatever order the members are given', async () => {
+    await fc.assert(
       fc.property(
         membership.chain(members =>
           fc.tuple(
@@ -99,8 +99,8 @@ describe('any ring', () => {
     )
   })
 
-  test('has as many durable owners of each partition as asked for, or as there are durable peers', () => {
-    fc.assert(
+  test('has as many durable owners of each partition as asked for, or as there are durable peers', async () => {
+    await fc.assert(
       fc.property(membership, someOptions, (members, chosen) => {
         const ring = createRing(members, chosen)
         const durable = ring.members.filter(each => each.durable).length
@@ -112,8 +112,8 @@ describe('any ring', () => {
     )
   })
 
-  test('gives consistent results from isOwner, partitionsOf and owners', () => {
-    fc.assert(
+  test('gives consistent results from isOwner, partitionsOf and owners', async () => {
+    await fc.assert(
       fc.property(membership, someOptions, (members, chosen) => {
         const ring = createRing(members, chosen)
         for (const { peerId } of members) {
@@ -292,7 +292,7 @@ describe('zones', () => {
     }
   })
 
-  test('each have an owner of every partition where N is enough for all zones, unless a peer would own more than 1.67 times its share', () => {
+  test('each have an owner of every partition where N is enough for all zones, unless a peer would own more than 1.67 times its share', async () => {
     const members = fc.integer({ min: 1, max: 5 }).chain(zones =>
       fc
         .array(
@@ -307,7 +307,7 @@ describe('zones', () => {
         )
         .map(list => peers(list.length, 'any', index => list[index] ?? {}))
     )
-    fc.assert(
+    await fc.assert(
       fc.property(members, fc.integer({ min: 1, max: 5 }), (all, replicas) => {
         const ring = createRing(all, { ...options, partitions: 256, replicas })
         const most = new Map(
@@ -367,8 +367,8 @@ describe('zones', () => {
     expect(ring.warnings).toEqual([])
   })
 
-  test('are warned about whenever a partition has two owners in one zone, and only then', () => {
-    fc.assert(
+  test('are warned about whenever a partition has two owners in one zone, and only then', async () => {
+    await fc.assert(
       fc.property(membership, someOptions, (members, chosen) => {
         const ring = createRing(members, chosen)
         const crowded = partitionsOf(ring).some(partition => {

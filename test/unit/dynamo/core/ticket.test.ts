@@ -85,9 +85,9 @@ describe('a ticket', () => {
     expect(judge(ticket, ada.peerId, shop, 1001)).toMatch(/expired/)
   })
 
-  test('that was altered anywhere lets nobody in', () => {
+  test('that was altered anywhere lets nobody in', async () => {
     const ticket = issueTicket('shop', ada.peerId, [oldKey], { ...memberTerms, issuedMs: 300 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: ticket.length * 8 - 1 }), bit => {
         const altered = ticket.slice()
         altered[bit >> 3] = (altered[bit >> 3] as number) ^ (1 << (bit & 7))

@@ -36,8 +36,8 @@ const hashes = (key: ReplicatedKey): readonly string[] =>
   key.copies.map(({ record }) => recordHash(record))
 
 describe('a context that forgets actors', () => {
-  test('never loses a value that nobody superseded, whatever arrives in which order', () => {
-    fc.assert(
+  test('never loses a value that nobody superseded, whatever arrives in which order', async () => {
+    await fc.assert(
       fc.property(operations, sizes, (steps, [replicas, actorsMax]) => {
         const key = new ReplicatedKey({ replicas, actorsMax })
         for (const step of steps) {
@@ -49,11 +49,11 @@ describe('a context that forgets actors', () => {
     )
   })
 
-  test('lets replicas converge through any exchanges, and stay converged', () => {
+  test('lets replicas converge through any exchanges, and stay converged', async () => {
     const exchanges = fc.array(fc.tuple(fc.nat({ max: 99 }), fc.nat({ max: 99 })), {
       maxLength: 30
     })
-    fc.assert(
+    await fc.assert(
       fc.property(operations, sizes, exchanges, (steps, [replicas, actorsMax], order) => {
         const key = new ReplicatedKey({ replicas, actorsMax })
         for (const step of steps) key.perform(step)

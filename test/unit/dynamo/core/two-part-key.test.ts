@@ -9,8 +9,8 @@ import { itemKey, listPrefix, partsOf } from '../../../../src/dynamo/core/ring/t
 const part = fc.uint8Array({ minLength: 1, maxLength: 300 })
 
 describe('a key of two parts', () => {
-  test('splits back into its parts, and collides with no other key', () => {
-    fc.assert(
+  test('splits back into its parts, and collides with no other key', async () => {
+    await fc.assert(
       fc.property(part, part, (list, item) => {
         expect(partsOf(itemKey(list, item))?.map(bytes => [...bytes])).toEqual([
           [...list],
@@ -18,12 +18,12 @@ describe('a key of two parts', () => {
         ])
       })
     )
-    fc.assert(fc.property(fc.string(), text => partsOf(encodeUtf8(text)) === undefined))
+    await fc.assert(fc.property(fc.string(), text => partsOf(encodeUtf8(text)) === undefined))
     expect(partsOf(listPrefix(encodeUtf8('cart')))).toBeUndefined()
   })
 
-  test('is ordered by its item within its list', () => {
-    fc.assert(
+  test('is ordered by its item within its list', async () => {
+    await fc.assert(
       fc.property(part, part, part, (list, a, b) => {
         expect(Math.sign(compareBytes(itemKey(list, a), itemKey(list, b)))).toBe(
           Math.sign(compareBytes(a, b))
@@ -42,8 +42,8 @@ describe('a key of two parts', () => {
     expect(new Set(places.map(place => place.subarray(0, 8).join())).size).toBe(1000)
   })
 
-  test('leaves the position of every other key unchanged', () => {
-    fc.assert(
+  test('leaves the position of every other key unchanged', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ minLength: 1 }),
         text => compareBytes(position(encodeUtf8(text)), md5(encodeUtf8(text))) === 0

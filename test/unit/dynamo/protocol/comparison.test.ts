@@ -93,8 +93,8 @@ const everything = [{ depth: 0, prefix: 0 }]
 describe('a comparison', () => {
   test.each([8, 16, 64, 1024])(
     'of %i partitions finds exactly the missing or different copies in the partitions that both peers own',
-    partitions => {
-      fc.assert(
+    async partitions => {
+      await fc.assert(
         fc.property(versions, fc.integer({ min: 2, max: 4 }), (pairs, members) => {
           const pair = new Pair(pairs, partitions, members)
           const { status, lacking, later } = pair.compare(everything)

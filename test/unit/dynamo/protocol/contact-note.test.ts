@@ -33,9 +33,11 @@ describe('the contact note', () => {
     expect(decodeCheckpoint(undefined)).toBeUndefined()
   })
 
-  test('is treated as absent when it is truncated or altered, and never throws', () => {
+  test('is treated as absent when it is truncated or altered, and never throws', async () => {
     const bytes = encodeCheckpoint(note)
     expect(decodeCheckpoint(bytes.subarray(0, bytes.length - 1))).toBeUndefined()
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), any => void decodeCheckpoint(any)))
+    await fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 60 }), any => void decodeCheckpoint(any))
+    )
   })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compareBytes } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { listDensely } from '../../../../src/dynamo/protocol/handoff/dense-listing.ts'
@@ -38,11 +38,11 @@ function listAll(ranges: Parameters<typeof listDensely>[1]) {
   return { found, scans }
 }
 
-test('it lists the keys of any ranges, as a scan of each would', () => {
+test('it lists the keys of any ranges, as a scan of each would', async () => {
   const range = fc
     .tuple(fc.integer({ min: 0, max: 11 }), fc.nat(), fc.boolean())
     .map(([depth, prefix, isVersion]) => ({ ...indexRange(depth, prefix % 2 ** depth), isVersion }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range), fc.boolean(), (ranges, isSorted) => {
       if (isSorted) ranges.sort((a, b) => compareBytes(a.after, b.after))
       const expected = ranges.flatMap(each =>

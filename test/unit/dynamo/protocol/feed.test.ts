@@ -43,12 +43,12 @@ function written(
   })
 }
 
-test('packed bytes unpack to themselves, and repeats make them smaller', () => {
+test('packed bytes unpack to themselves, and repeats make them smaller', async () => {
   const pieces = fc.array(fc.uint8Array({ maxLength: 12, max: 3 }), { minLength: 1, maxLength: 5 })
   const repeating = pieces
     .chain(some => fc.array(fc.constantFrom(...some), { maxLength: 60 }))
     .map(some => concatBytes(...some))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), repeating), bytes =>
       equalBytes(unpack(pack(bytes), bytes.length), bytes)
     )

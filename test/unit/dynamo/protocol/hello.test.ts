@@ -129,11 +129,11 @@ describe('a hello', () => {
     expect(refusal(shop, out.finish())).toMatch(/^ERR_WIRE_MALFORMED/)
   })
 
-  test('that was cut, altered or made up is refused with a typed error', () => {
+  test('that was cut, altered or made up is refused with a typed error', async () => {
     const hello = encodeHello(shop, greeting(ben))
     for (let length = 0; length < hello.length; length++)
       expect(refusal(shop, hello.subarray(0, length))).toMatch(/^ERR_/)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: hello.length - 1 }), fc.nat({ max: 7 }), (index, bit) => {
         const altered = hello.slice()
         altered[index] = (altered[index] ?? 0) ^ (1 << bit)
@@ -141,7 +141,7 @@ describe('a hello', () => {
       }),
       { numRuns: sample(500) }
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), bytes => {
         expect(refusal(shop, bytes)).toMatch(/^ERR_/)
       }),

@@ -97,15 +97,15 @@ const anyHistory = fc.property(fc.array(act, { maxLength: 250, size: 'max' }), a
 })
 
 describe('the index', () => {
-  test("never has a wrong sum on disk, and converges to the disk's contents, despite failures and crashes at any moment", () => {
-    fc.assert(anyHistory, { numRuns: sample(500) })
+  test("never has a wrong sum on disk, and converges to the disk's contents, despite failures and crashes at any moment", async () => {
+    await fc.assert(anyHistory, { numRuns: sample(500) })
   })
 
   test(
     'stays correct when a sum was saved twice, and a write began between the two answers',
     long,
-    () => {
-      fc.assert(anyHistory, { numRuns: 500, seed: 782_932_816 })
+    async () => {
+      await fc.assert(anyHistory, { numRuns: 500, seed: 782_932_816 })
     }
   )
 

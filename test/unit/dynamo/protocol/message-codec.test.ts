@@ -52,8 +52,8 @@ function wrapped(type: number, write: (out: Writer) => void): Uint8Array {
 describe.each(types)('%s', type => {
   const messages: fc.Arbitrary<Message> = messagesByType[type]
 
-  test('is read back as it was written', () => {
-    fc.assert(
+  test('is read back as it was written', async () => {
+    await fc.assert(
       fc.property(messages, message => {
         expect(readMessage(bytesOf(message))).toEqual(message)
       }),
@@ -61,8 +61,8 @@ describe.each(types)('%s', type => {
     )
   })
 
-  test('is the same bytes for an independent protobuf implementation, read and written', () => {
-    fc.assert(
+  test('is the same bytes for an independent protobuf implementation, read and written', async () => {
+    await fc.assert(
       fc.property(messages, message => {
         const bytes = bytesOf(message)
         expect(new Uint8Array(described.encode(described.decode(bytes)).finish())).toEqual(
@@ -86,8 +86,8 @@ describe.each(types)('%s', type => {
     await withoutStacks(() => fc.assert(isRefused, { numRuns: 20 }))
   })
 
-  test('with any bit flipped is a typed error, or another message in canonical form', () => {
-    fc.assert(
+  test('with any bit flipped is a typed error, or another message in canonical form', async () => {
+    await fc.assert(
       fc.property(messages, fc.nat(), fc.nat({ max: 7 }), (message, position, bit) => {
         const bytes = bytesOf(message)
         const index = position % bytes.length
@@ -98,8 +98,8 @@ describe.each(types)('%s', type => {
     )
   })
 
-  test('followed by anything is refused', () => {
-    fc.assert(
+  test('followed by anything is refused', async () => {
+    await fc.assert(
       fc.property(messages, fc.uint8Array({ minLength: 1, maxLength: 5 }), (message, trailing) => {
         expect(codeOf(Uint8Array.of(...bytesOf(message), ...trailing))).toBe(
           'ERR_WIRE_TRAILING_BYTES'
@@ -109,8 +109,8 @@ describe.each(types)('%s', type => {
     )
   })
 
-  test('with a field that it does not have is refused', () => {
-    fc.assert(
+  test('with a field that it does not have is refused', async () => {
+    await fc.assert(
       fc.property(messages, message => {
         const { number, body } = parts(bytesOf(message))
         const longer = wrapped(number, out => {
@@ -143,8 +143,8 @@ test('a field is left out for a peer whose wire version is older than the field'
 })
 
 describe('random bytes', () => {
-  test('are typed errors, or a message in canonical form', () => {
-    fc.assert(
+  test('are typed errors, or a message in canonical form', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         if (codeOf(bytes) === undefined)
           expect(bytesOf(readMessage(bytes))).toEqual(new Uint8Array(bytes))
@@ -153,8 +153,8 @@ describe('random bytes', () => {
     )
   })
 
-  test('that replace part of a message also give a typed error or a canonical message', () => {
-    fc.assert(
+  test('that replace part of a message also give a typed error or a canonical message', async () => {
+    await fc.assert(
       fc.property(
         anyMessage,
         fc.nat(),

@@ -1,6 +1,6 @@
 /** The format of notices against the vectors of its README, and against `node:crypto`. */
 import { createDecipheriv, createHmac, createPublicKey, hash, verify } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { toHex } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { mailboxKeys, readOnlySecretOf } from '../../../../src/store/mailbox/format/keys.ts'
@@ -49,7 +49,7 @@ test('any text comes back as its own beginning, in a notice of one size', async 
   const texts = fc.string({ unit: 'binary', maxLength: 400, size: 'max' })
   const number = Number.MAX_SAFE_INTEGER
   await fc.assert(
-    fc.asyncProperty(texts, texts, async (title, body) => {
+    fc.property(texts, texts, async (title, body) => {
       const sealed = await sealNotice(keys.noticeKey, { device, number, title, body })
       const opened = await openNotice(keys.noticeKey, sealed)
       expect([sealed.length, opened?.device, opened?.number]).toEqual([1404, device, number])

@@ -2,7 +2,7 @@
  * Counters, sets and records against a model that keeps every edit with its whole causal history,
  * under every order of merging four replicas.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
 import { counter, number, record, set } from '../../../../src/store/crdt/data-types.ts'
@@ -73,7 +73,7 @@ const maximal = (edits: readonly Edit[]) =>
   edits.filter(edit => !edits.some(({ past }) => past.includes(edit)))
 const present = (edits: readonly Edit[]) => names.filter(name => standing(edits, name).length > 0)
 
-function holds<Value>(
+async function holds<Value>(
   of: DataType<Value>,
   first: Value,
   change: (value: Value, edit: Edit) => Value,
@@ -123,7 +123,7 @@ function holds<Value>(
       model([...new Set(replicas.flatMap(({ edits }) => edits))])
     )
   }
-  fc.assert(fc.property(steps, run), { numRuns: sample(100), examples: [[earliestClocks]] })
+  await fc.assert(fc.property(steps, run), { numRuns: sample(100), examples: [[earliestClocks]] })
 }
 
 test('a counter is the sum of all changes', () =>

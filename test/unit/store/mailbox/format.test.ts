@@ -1,7 +1,7 @@
 /** Format 1 of a mailbox. The vectors are those of `src/store/mailbox/README.md`, and never change. */
 import { createHash, hkdfSync } from 'node:crypto'
 import { inflateRawSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { toHex } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import type { Actor, PeerId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
@@ -112,7 +112,7 @@ const mutantsOf = (bytes: Uint8Array) =>
 
 test('no changed segment has a valid signature, or opens to another body', async () => {
   await fc.assert(
-    fc.asyncProperty(mutantsOf(fixed), async mutant => {
+    fc.property(mutantsOf(fixed), async mutant => {
       const envelope = readEnvelope(mutant)
       expect(isSignedFor(keys.id, mutant)).toBe(false)
       for (const cipher of [portable, native])
@@ -121,9 +121,9 @@ test('no changed segment has a valid signature, or opens to another body', async
   )
 })
 
-test('a header, an entry and a manifest are refused, or are encoded as they were read', () => {
+test('a header, an entry and a manifest are refused, or are encoded as they were read', async () => {
   const manifest = Uint8Array.from({ length: 57 }, (_, at) => at)
-  fc.assert(
+  await fc.assert(
     fc.property(
       mutantsOf(fixed),
       mutantsOf(entry.encoded),
