@@ -241,7 +241,9 @@ export class S3Bucket {
   }
 
   async copy(from: string, to: string): Promise<void> {
-    const { root, folder, name = root.split('/').at(-1) ?? '' } = await this.#knownLocation()
+    const location = await this.#knownLocation()
+    const { root, folder } = location
+    const name = location.name ?? root.split('/').at(-1) ?? ''
     const headers = { 'x-amz-copy-source': withoutPlus(encodeURI(`/${name}/${folder}${from}`)) }
     await this.document('PUT', to, 'CopyObjectResult', { headers, body: '', extraMs: moveMs })
   }

@@ -42,7 +42,7 @@ export function certificateOf(seed: Uint8Array): Certificate {
     format: 'jwk',
     key: { kty: 'EC', crv: 'P-256', d: d ?? '', x: x ?? '', y: y ?? '' }
   })
-  const privateKey = key.export({ type: 'pkcs8', format: 'pem' }).toString()
+  const privateKey = key.export({ type: 'pkcs8', format: 'pem' })
   const name = der(
     'sequence',
     der('set', der('sequence', commonName, der('text', Buffer.from('dynamesh'))))

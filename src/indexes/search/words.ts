@@ -14,6 +14,7 @@ export const tokenizerVersion = 1
  * tones of Thai and the dakuten of Japanese do, so they stay.
  */
 const accents =
+  // oxlint-disable-next-line no-misleading-character-class -- each mark is meant by itself
   /[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]|[\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7]|[\u064b-\u065f\u0670]|\u0640/gu
 /** Persian joins the parts of a word with U+200C, as French does with an apostrophe. */
 const apostrophes = /[‘’ʻʼ´`\u200c]/gu

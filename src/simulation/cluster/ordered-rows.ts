@@ -38,7 +38,8 @@ export class OrderedRows<Row> {
   *before(prefix: string, before: string | undefined): Iterable<Row> {
     const kind = this.#kinds.get(prefix.slice(0, 1))
     if (kind === undefined) return
-    const { rows, sorted = [...rows.keys()].sort() } = kind
+    const { rows } = kind
+    const sorted = kind.sorted ?? [...rows.keys()].sort()
     for (const key of sorted.toReversed())
       if (key.startsWith(prefix) && (before === undefined || key < before))
         yield rows.get(key) as Row

@@ -3,7 +3,7 @@
  * two pure functions: the ring, and the check of a signature. What they send, and so what they cost
  * the edge peers, is the same.
  */
-import { type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
+import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import { readMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { sharedWork } from '../../../src/simulation/cluster/shared-work.ts'

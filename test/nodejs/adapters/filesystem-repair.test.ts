@@ -132,8 +132,10 @@ const harmless: readonly Harm[] = [
   },
   {
     what: 'CURRENT and the manifest are missing',
-    harm: async folder =>
-      Promise.all([rm(join(folder, 'rows', 'CURRENT')), rm(await oneOf(folder, MANIFEST))]),
+    harm: async folder => {
+      await rm(await oneOf(folder, MANIFEST))
+      await rm(join(folder, 'rows', 'CURRENT'))
+    },
     problem: /CURRENT is missing/
   },
   {
@@ -185,8 +187,9 @@ const harmful: readonly Harm[] = [
   },
   {
     what: 'a table and the manifest are missing',
-    harm: async folder =>
-      Promise.all([rm(await oneOf(folder, TABLE)), rm(await oneOf(folder, MANIFEST))]),
+    harm: async folder => {
+      for (const kind of [TABLE, MANIFEST]) await rm(await oneOf(folder, kind))
+    },
     problem: /MANIFEST-\d+ is missing/
   },
   {

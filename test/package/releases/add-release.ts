@@ -242,7 +242,7 @@ await saveGroup(draft)
 await saveMailbox(draft)
 const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(scratch)])
 const [cluster] = await Promise.all([
-  saveCluster(await Device.open(browser, page)),
+  Device.open(browser, page).then(saveCluster),
   saveTeam(draft, ticketFor => Device.open(browser, page, ticketFor))
 ])
 page.close()

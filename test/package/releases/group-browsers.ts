@@ -56,10 +56,7 @@ export class GroupBrowsers {
     // Playwright carries one long text much faster than the many small objects of a database.
     if (dump !== undefined)
       await page.evaluate(json => storedTab.load(JSON.parse(json) as never), JSON.stringify(dump))
-    const calls = await page.evaluateHandle(
-      (name): object => storedTab.apps[name](),
-      app as keyof Apps
-    )
+    const calls = await page.evaluateHandle((name): object => storedTab.apps[name](), app)
     const call = (name: string, ...values: readonly unknown[]): Promise<unknown> =>
       calls.evaluate(
         (all, given) => Reflect.apply(Reflect.get(all, given.name), all, given.values),

@@ -171,5 +171,5 @@ async function selfSigned(): Promise<{ key: string; cert: string }> {
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })
   const cert = certificate.toString('pem')
   setDefaultCACertificates([...getCACertificates(), cert])
-  return { key: String(key), cert }
+  return { key, cert }
 }

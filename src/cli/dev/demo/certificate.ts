@@ -61,5 +61,5 @@ async function createCertificate(hosts: readonly string[]): Promise<string> {
     crypto
   )
   const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })
-  return `${certificate.toString('pem')}\n${key.toString()}`
+  return `${certificate.toString('pem')}\n${key}`
 }

@@ -28,7 +28,7 @@ const schema = z
     tags: z.array(z.string().max(5, 'Long.')).max(2, 'Many.'),
     isSent: z.boolean()
   })
-  .refine(({ price, discount }) => discount <= price, { path: ['discount'], message: 'High.' })
+  .refine(({ price, discount }) => discount <= price, { path: ['discount'], error: 'High.' })
   .refine(({ from, to }) => from < to, 'Ends early.')
   .refine(({ status, isSent }) => status !== 'open' || !isSent, 'Unpaid.')
 const asynchronous = z.enum(['ada', 'ben']).refine(async () => true)

@@ -1,7 +1,7 @@
 /** A ticket route that shares boards by `expireTickets`. `express-app.test.ts` runs it. */
 import { issueTicket } from 'dynamesh/server'
 
-/** @param {import('../../../src/entry/nodejs.ts').Peer} server has the role `operator` */
+/** @param {import('../../../../src/entry/nodejs.ts').Peer} server has the role `operator` */
 export function boardsOf(server, key) {
   /** @type {Map<string, { boards: Set<string>, devices: Set<string> }>} */
   const users = new Map() // in your app, two tables of its database

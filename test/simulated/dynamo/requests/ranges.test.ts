@@ -138,7 +138,7 @@ describe('a range', () => {
     cluster.observer = {}
     cluster.heal()
     await cluster.settle()
-    expect(itemsOf(await range(cluster, ada, { from: cut.next as Uint8Array }))).toEqual(
+    expect(itemsOf(await range(cluster, ada, { from: cut.next }))).toEqual(
       items.slice(found.length)
     )
   })

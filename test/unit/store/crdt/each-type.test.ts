@@ -157,7 +157,7 @@ test('a field of a record has an edit that no other has seen, whatever the clock
     maximal(edits.filter(edit => edit.name === name)).sort(
       (x, y) => timeOf(y) - timeOf(x) || y.id - x.id
     )[0]?.id ?? 0
-  holds(
+  return holds(
     record({ a: number(), b: number() }),
     { a: 0, b: 0 },
     (value, { name, id }) => ({ ...value, [name]: id }),
