@@ -2,9 +2,10 @@
  * An upper bound for the logical clocks that peers adopt from each other and then increment: the
  * timestamps of writes, the incarnation numbers of members, and the cluster time.
  *
- * A malicious peer could jump to any fixed limit, so that nobody could increment the clock again.
- * The ceiling therefore rises with the wall clock. Honest values stay below its minimum, so the
- * wall clock matters only after such an attack.
+ * A fixed bound would not do. Ada, a malicious peer, could send a clock that is exactly at the
+ * bound. Ben would adopt it, and could never increment it again. The ceiling therefore rises with
+ * the wall clock, so a moment later there is room above Ada's value. Honest values stay below the
+ * lowest ceiling, so the wall clock matters only after such an attack.
  */
 
 /**
@@ -19,6 +20,7 @@ const ceilingMin = 2 ** 40
  */
 export const forgedMin: number = 2 ** 52
 
+/** Returns the highest clock value that is accepted at the wall clock time `wallMs`. */
 export function ceilingAt(wallMs: number): number {
   return ceilingMin + (wallMs > 0 ? Math.min(Math.floor(wallMs), forgedMin / 4) : 0)
 }

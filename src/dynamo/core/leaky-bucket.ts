@@ -1,9 +1,13 @@
 /**
- * A leaky-bucket rate limiter, with a burst of two seconds' worth. One use may overdraw the bucket,
+ * A leaky-bucket rate limiter, used for the quotas of clients among other things. A caller asks
+ * `waitMs` whether it may go on, and then charges what it has used with `use`. Each use fills the
+ * bucket, which drains at the allowed rate and holds two seconds' worth. One use may overfill it,
  * so no request is too large to pass.
  *
- * It has hysteresis: once exhausted, it stays so until a second's worth is free. A read takes
- * several messages, so letting single messages through would waste them.
+ * The limiter has hysteresis: once the bucket is full, it refuses everything until a second's worth
+ * is free again. At 100 requests a second, Ada is stopped at a level of 200, and may go on at 100.
+ * The reason is that a read takes several messages, so letting single messages through would waste
+ * them.
  */
 export class LeakyBucket {
   #level = 0
@@ -11,8 +15,8 @@ export class LeakyBucket {
   #isExhausted = false
 
   /**
-   * The time until something may be used; 0 for now. The rate is an argument, because a new ticket
-   * may change it.
+   * Returns how long the caller must wait before its next use, or 0 if it may go on now. The rate
+   * is an argument, because a client's new access ticket may change it.
    */
   waitMs(nowMs: number, perSecond: number): number {
     this.#level = Math.max(this.#level - ((nowMs - this.#drainedAtMs) * perSecond) / 1000, 0)

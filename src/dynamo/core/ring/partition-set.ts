@@ -1,7 +1,12 @@
-/** A set of partitions as a bitmap that ends at the highest one. */
+/**
+ * Encodes a set of partition numbers as a bitmap, for the messages between peers
+ * (`dynamo/protocol/wire/fields.ts`). Partition `p` is bit `p % 8` of byte `p >> 3`, counted from
+ * the lowest bit. The bitmap ends with the byte of the highest partition, so the set {0, 9} is the
+ * two bytes 1 and 2.
+ */
 import { partitionsMax } from '../limits.ts'
 
-/** Most bytes that a set takes. */
+/** The size of the largest bitmap. */
 export const partitionSetBytesMax: number = partitionsMax / 8
 
 export function packPartitions(partitions: ReadonlySet<number>): Uint8Array {

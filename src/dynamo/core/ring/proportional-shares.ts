@@ -1,6 +1,10 @@
 /**
- * Proportional division with a minimum and a maximum per share. Integers only, so that all peers
- * get the same result.
+ * Divides a total in proportion to weights, with a minimum and a maximum for each share.
+ * `capacity.ts` and `head-start.ts` use it to divide the ring's load among the peers. The shares
+ * are integers, so that all peers compute the same result.
+ *
+ * For example, Ada has weight 3 and Ben has weight 1, so they divide 100 as 75 and 25. If Ada's
+ * maximum is 60, she gets 60, and Ben gets the other 40.
  */
 
 /**

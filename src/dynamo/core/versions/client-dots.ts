@@ -1,8 +1,15 @@
 /**
- * Dots of untrusted clients. A *dot* names one write by its actor and a counter (`dot.ts`), and a
- * *minting id* is the replica id with which an actor begins. A client's minting id is bound to its
- * peer id by a hash, so owners can verify whose dot it is. A write that a client only claims to
- * have read gets a placeholder dot.
+ * Lets an owner check that a write was versioned by the client that sends it. Clients are not
+ * trusted, and writes are not signed.
+ *
+ * A *dot* names one write by an actor and a counter (`dot.ts`). An actor id begins with the
+ * *minting id* of the peer that made the dot. If the client Ada could hand in a write under a dot
+ * of Ben's, she could make his real write look like one that is known already. So a client's
+ * minting id contains a hash of its peer id, which the owners verify
+ * (`dynamo/protocol/access/client-requests.ts`).
+ *
+ * A client may also claim to have read a write that the coordinator does not know. Such a write is
+ * recorded with a placeholder dot, and is called *unconfirmed*.
  */
 import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -20,8 +27,8 @@ import type { Dot } from './dot.ts'
 import type { SupersededWrite } from './record.ts'
 
 /**
- * A minting id that owners can tell to be this client's: 3 bytes of `random`, and 5 of a hash over
- * them and the peer id.
+ * Returns a minting id that owners can recognise as this client's. It consists of 3 bytes of
+ * `random`, and 5 bytes of a hash over those and the peer id.
  */
 export function clientMintingId(client: PeerId, random: ReplicaId): ReplicaId {
   const salt = random.slice(0, 6)
@@ -29,6 +36,7 @@ export function clientMintingId(client: PeerId, random: ReplicaId): ReplicaId {
     toHex(sha256(encodeUtf8(`dynamesh minting id ${salt} ${client}`)).subarray(0, 5))) as ReplicaId
 }
 
+/** Returns true if `actor` begins with a minting id that belongs to `client`. */
 export function isMintedBy(client: PeerId, actor: Actor): boolean {
   return clientMintingId(client, replicaOf(actor)) === replicaOf(actor)
 }

@@ -1,23 +1,32 @@
 /**
- * The coordinator's checks of causal contexts before it *mints* a dot, which gives a write its
- * actor and counter (`dot.ts`). No counter may be reused, and no *stamp*, the logical time of an
- * actor's last activity, may be forged. The operations that callers need too are in `puts.ts`.
+ * The checks that the coordinator of a put makes on causal contexts (vector clocks), called by
+ * `dynamo/protocol/replica/replica-operation.ts`. The operations that callers need too are in
+ * `puts.ts`.
+ *
+ * The coordinator gives each write a *dot*: its own actor id and that actor's next counter
+ * (`dot.ts`). Contexts come from other peers, and may be forged. So it makes sure that no context
+ * claims the new dot already, and that no context has an impossibly high *stamp*, which is the
+ * logical time of an actor's last activity.
  */
 import { counterOf, covers, highestStamp, withDots, type CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
 
 /**
- * True if `dot` can be its actor's next event, given the copy's context `held` and the writer's
- * context `seen`. The copy's entry must match exactly what the actor has written. If the entry was
- * truncated or forged, another actor must write.
+ * Returns true if `dot` can be its actor's next write. `held` is the context of the coordinator's
+ * copy of the key, and `seen` is the context that the writer sent.
+ *
+ * Say that Ada has coordinated two writes of the key, so her next dot is Ada:3. Her copy must say
+ * Ada:2 exactly, and the writer must not claim to have seen Ada:3. If a forged context says Ada:9,
+ * a replica that has it would drop her new write as already overwritten. When the entry was forged
+ * or truncated, she must write under another actor id.
  */
 export function mayFollow(dot: Dot, held: CausalContext, seen: CausalContext): boolean {
   return counterOf(held, dot.actor) === dot.counter - 1 && !covers(seen, dot)
 }
 
 /**
- * Actors with a forged stamp, one above `ceiling`, become the least recent. Otherwise they would
- * outrank honest actors for ever.
+ * Resets each stamp above `ceiling` to 1, because such a stamp is forged. Its actor then counts as
+ * the least recently active. Otherwise it would outrank the honest actors for ever.
  */
 export function withStampsUpTo<Holder extends { readonly context: CausalContext }>(
   holder: Holder,
@@ -34,7 +43,7 @@ export function withStampsUpTo<Holder extends { readonly context: CausalContext 
   return { ...holder, context: { vector, loose: context.loose } }
 }
 
-/** `context` and one more event. */
+/** Returns `context` with one more write, `dot`, added to it. */
 export function withDot(context: CausalContext, dot: Dot, stamp?: number): CausalContext {
   return withDots(context, [dot], stamp)
 }

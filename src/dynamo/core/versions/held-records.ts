@@ -1,7 +1,11 @@
 /**
- * A replica's operations on *partial* records, in which some siblings have only the size of their
- * value, because the value is in a row of its own or at another peer. The operations merge a
- * received part (`record-parts.ts`), serve an excerpt, and drop a damaged sibling.
+ * A replica's operations on *partial* records. A record holds the concurrent values of a key, its
+ * *siblings*. In a partial record some siblings have only the size of their value, because the
+ * value is in a storage row of its own, or is still at another peer.
+ *
+ * A replica uses `mergeHeld` for a record that it receives, which may be one part of a large one
+ * (`record-parts.ts`). It uses `excerpt` to answer a read, and `withoutEvent` when a stored value
+ * turns out to be damaged.
  */
 import { mergeRecords, type Sibling, type StoredRecord, valueBytes } from './record.ts'
 import { isAtHand, isWhole, withValues, siblingsAlone, siblingsFrom } from './record-values.ts'
@@ -11,6 +15,10 @@ import { sizesOnly } from './record-excerpts.ts'
 /**
  * Merges the received `record` into the replica's `copy`. Returns `undefined` if the result has a
  * sibling whose value was neither received nor is stored here.
+ *
+ * Say that Ben holds "old", and Ada sends a record in which a large "new" has overwritten it, but
+ * with only the size of "new". If Ben merged that, he would have dropped "old" and could serve
+ * neither value. So he must get the value first.
  */
 export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecord | undefined {
   const merged = mergeRecords(copy, record)
@@ -41,8 +49,10 @@ export function excerpt(
 }
 
 /**
- * `record` after one sibling's value was lost locally. The values that it superseded must be able
- * to return, so the context shrinks to the other siblings.
+ * Returns `record` as if the write `lost` had never arrived, for a replica that has lost that
+ * sibling's value. The causal context shrinks to what the other siblings account for. If it still
+ * covered the lost write, or the values that this write had overwritten, the replica would drop
+ * them as obsolete when another owner sends them again.
  */
 export function withoutEvent(record: StoredRecord, lost: Dot): StoredRecord {
   return siblingsAlone(record.siblings.filter(({ dot }) => compareDots(dot, lost) !== 0))

@@ -1,11 +1,19 @@
 /**
- * Makes and merges *partial* records, in which some siblings have only the size of their value.
- * `record-values.ts` has what a reader of such a record needs.
+ * Makes and merges *partial* records. A record holds the concurrent values of a key, its
+ * *siblings*. In a partial record, a sibling may have `{ length }` in place of the bytes of its
+ * value.
+ *
+ * That is enough to merge and compare records, which goes by their versions. So peers use it to
+ * keep large values out of messages, and out of a key's main storage row. `record-values.ts` has
+ * what a reader of such a record needs.
  */
 import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
 import { withValues } from './record-values.ts'
 
-/** The sibling without its value. An empty value stays, because it has no bytes. */
+/**
+ * Returns the sibling with its value replaced by the value's size. An empty value is kept, because
+ * there is nothing to save.
+ */
 export function sizeOnly(sibling: Sibling): Sibling {
   const { value } = sibling
   return value instanceof Uint8Array && value.length > 0
@@ -13,14 +21,14 @@ export function sizeOnly(sibling: Sibling): Sibling {
     : sibling
 }
 
-/** The record without values. */
+/** Returns the record with the value of every sibling replaced by its size. */
 export function sizesOnly({ context, siblings }: StoredRecord): StoredRecord {
   return { context, siblings: siblings.map(sizeOnly) }
 }
 
 /**
- * Merges two records and keeps the values of both. A plain merge may pick the copy of a sibling
- * that has only a size.
+ * Merges two records, and keeps every value that either has for a surviving sibling. If Ada's reply
+ * has a sibling's value and Ben's has only its size, a plain `mergeRecords` may pick Ben's.
  */
 export function mergeWithValues(a: StoredRecord, b: StoredRecord): StoredRecord {
   return withValues(withValues(mergeRecords(a, b), a.siblings), b.siblings)

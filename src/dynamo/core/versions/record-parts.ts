@@ -1,11 +1,16 @@
 /**
- * Splits large records into parts: first the siblings, then the whole record without values.
+ * Splits a record that is too large for one message into parts, for hinted handoff, read repair and
+ * exports. A record is large when its key has many or large concurrent values (*siblings*).
  *
- * Each sibling part is a valid record ({@link siblingsAlone}) that adds siblings when merged, so
- * parts may be reordered, lost or duplicated. The last part tells which siblings were superseded. A
- * replica accepts it only if it holds all their successors ({@link mergeHeld}); otherwise it could
- * drop a value whose successor never arrives. So there is no reassembly, and the message size does
- * not limit the record size.
+ * The first parts each carry some of the siblings. Each is a valid record ({@link siblingsAlone})
+ * that adds its siblings when it is merged, so parts may be reordered, lost or duplicated. The last
+ * part is the whole record without its values. Its causal context tells the receiver which of its
+ * own siblings were overwritten.
+ *
+ * Say that Ada sends Ben three parts, and the second is lost. If Ben merged the last, he could drop
+ * an old value whose successor was in the lost part. So a replica accepts the last part only if it
+ * has the values of all siblings that remain ({@link mergeHeld}). Thus nothing has to be
+ * reassembled, and the size of a message does not limit the size of a record.
  */
 import { covers } from './causal-context.ts'
 import { mergeRecords, type Sibling, type StoredRecord, compareValues } from './record.ts'
@@ -57,6 +62,9 @@ export function missingParts(
   return [...parts, { record: sizesOnly(record), hasValues: false }]
 }
 
+/**
+ * Divides siblings, in order, into groups of up to `bytesMax`. A larger one is a group by itself.
+ */
 function groupsOf(siblings: readonly Sibling[], bytesMax: number): readonly (readonly Sibling[])[] {
   const groups: Sibling[][] = []
   let bytes = 0

@@ -1,17 +1,21 @@
 /**
- * The deduplication window of a key: which of its past writes it remembers. A write that turns up
- * again is recognised only by its request id among the superseded writes of a sibling
- * (`record.ts`), and that list is bounded. So it keeps the ids that may still be needed, and not
- * merely the latest.
+ * The deduplication window of a key: chooses which of its overwritten writes the key remembers.
+ * `puts.ts` calls it for a new write.
  *
- * A caller retries soon, so the latest ids stay. A device that has missed an acknowledgement may
- * return after weeks. But it has one write of a key under way at a time, so only its last write can
- * be in doubt, or the one before if it crashed before storing that answer. So the last ids of each
- * writer stay too, and those of offline series (`series.ts`), which a copy of a device's folder may
- * bring again.
+ * Each value lists the request ids of the writes that it has overwritten, or *superseded*
+ * (`record.ts`). A retry of such a write is recognised by that list, which is bounded. Say that
+ * Ada's phone writes a key, misses the acknowledgement, and is offline for weeks, while Ben
+ * overwrites the key a thousand times. When the phone retries, Ada's old value must not come back.
+ * A list of only the latest ids would be full of Ben's. So three kinds of ids stay:
  *
- * Only a coordinator makes such a list, and it never changes. So peers that choose other ids still
- * agree on all records.
+ * - The latest ids, because most callers retry soon.
+ * - The last ids of each writer. A device has one write of a key under way at a time. So only its
+ *   last write can be in doubt, or the one before if it crashed before storing that answer.
+ * - The markers of *series*, which each stand for a device's successive offline edits of the key
+ *   (`series.ts`). A copy of the device's folder may send those edits again.
+ *
+ * Only a coordinator makes such a list, and it never changes. So peers that would choose other ids
+ * still agree on all records.
  */
 import { writerOf } from '../identifiers.ts'
 import { latestWritesMin, seriesMax, supersededWritesMax } from '../limits.ts'

@@ -1,10 +1,18 @@
 /**
- * Detects equivocation: values that have the same dot and differ. Only a lying member causes that.
+ * Finds *rivals*: two different values that carry the same *dot*, the version id that should name
+ * exactly one write (`dot.ts`). Only a lying member causes that, by telling Ada "red" and Ben
+ * "blue" under one dot. The field's term is equivocation.
+ *
+ * `dynamo/protocol/replica/equivocations.ts` reports rivals to the operator. `record-parts.ts`
+ * looks for them so that a peer which has the losing value is sent the winning one.
  */
 import { compareDots } from './dot.ts'
 import { compareValues, type Sibling, type StoredRecord } from './record.ts'
 
-/** The siblings of `a` and `b` that have the same dot and different values. */
+/**
+ * Returns the pairs of a sibling of `a` and a sibling of `b` that have the same dot and different
+ * values. Siblings are sorted by dot, so one pass over both lists finds them all.
+ */
 export function rivalsOf(
   a: StoredRecord,
   b: StoredRecord

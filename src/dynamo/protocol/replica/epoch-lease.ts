@@ -1,12 +1,17 @@
 /**
- * A durable counter for *epochs*, as in Riak's per-key actor epochs. Each copy of a key that this
- * peer creates gets a new epoch, which is part of its actor id in the vector clock. So a key that
- * is dropped and created again never reuses a version. Epochs are leased from storage in blocks, so
- * that a new copy costs no extra write.
+ * A durable counter for *epochs*, as in Riak's per-key actor epochs. Whenever this peer creates its
+ * copy of a key, `replica-operation.ts` takes a new epoch for it. The epoch is part of the actor id
+ * under which this peer's writes appear in that key's vector clock.
  *
- * No crash makes an epoch repeat: the end of a block is durable before its first epoch is used, and
- * a restart begins after the last block. A storage that lost the lease gets a new replica id, and
- * begins after the epochs of its copies.
+ * Say that Ada writes a key as version Ada:1. The key is deleted, and she drops her copy, but Ben
+ * still has the tombstone. If she wrote the key again as Ada:1, Ben would take the new value for
+ * the deleted one, and drop it. With a new epoch she writes as another actor, so no version is
+ * reused.
+ *
+ * Epochs are reserved (*leased*) in storage a block at a time, so that a new copy costs no extra
+ * write. No crash makes an epoch repeat: the end of a block is durable before its first epoch is
+ * used, and a restart begins after the last block. A storage that lost the lease gets a new replica
+ * id, and begins after the epochs of its copies.
  */
 import { assert } from '../../core/errors.ts'
 import { epochLeaseSize } from '../../core/limits.ts'
@@ -28,12 +33,15 @@ export class EpochLease extends Machine<{ readonly replica: Replica }> {
     this.#limit = leased
   }
 
-  /** Higher than the epoch of every existing copy. */
+  /** The epoch that will be given out next. It is higher than that of every existing copy. */
   get next(): number {
     return this.#next
   }
 
-  /** An epoch for a new copy, or `undefined` until the next block is durable. */
+  /**
+   * Returns an epoch for a new copy, or `undefined` if the caller must wait until the next block is
+   * durable. That block is requested when half of one is left, so waits are rare.
+   */
   take(): number | undefined {
     if (this.#limit - this.#next < epochLeaseSize / 2) this.renew()
     if (this.#next >= this.#limit) return undefined

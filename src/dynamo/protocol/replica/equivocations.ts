@@ -1,6 +1,12 @@
 /**
- * Detects and reports equivocation: one dot with two values. Writes are not signed, so a record
- * does not show who made it. A peer is accused only if it sent both values as new writes of its
+ * Detects *equivocation*: two different values under one *dot*, the version id that should name
+ * exactly one write. A replica checks each record that it merges (`replica-operation.ts`), and a
+ * get checks the replies that it collects. Findings go to the operator's log of protocol violations
+ * (`../machine/witness.ts`).
+ *
+ * Writes are not signed, so a record does not show who made it. If Ada sends "red" and Ben sends
+ * "blue" under the same dot, either may only have passed on a third peer's lie, and the report
+ * blames neither. Ada is accused only if she sent both values herself, each as a new write of her
  * own.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -14,8 +20,9 @@ import type { Source } from './reserves.ts'
 
 export class Equivocations extends Machine<{ readonly witness: Witness }> {
   /**
-   * The latest writes that peers have sent as their own. It is a ring buffer, because every write is
-   * added and hardly any is looked up.
+   * The latest writes that peers have sent as their own, so that a report can say who sent the
+   * first of two values. It is a ring buffer, because every such write is added and hardly any is
+   * looked up.
    */
   readonly #recentOwnWrites: {
     readonly peer: PeerId
@@ -24,7 +31,10 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
   }[] = []
   #next = 0
 
-  /** Checks a received record, `incoming`, before it is merged into `copy`. */
+  /**
+   * Compares a received record, `incoming`, with the `copy` into which it is about to be merged. It
+   * only reports, and does not stop the merge.
+   */
   check({ peer, as }: Source, key: Uint8Array, copy: StoredRecord, incoming: StoredRecord): void {
     const rivals = rivalsOf(copy, incoming)[0]
     if (rivals !== undefined) this.#report({ peer, as }, key, ...rivals)

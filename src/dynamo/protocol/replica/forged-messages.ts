@@ -1,6 +1,11 @@
 /**
- * Detects well-formed messages that no honest peer sends. The rules need no state and are the same
- * at every peer, so an honest peer never holds such content and cannot pass it on.
+ * Detects messages that are well-formed, but that no honest peer sends: they have impossibly many
+ * siblings or hints, or a clock that is impossibly high. `../roles/common-peer.ts` checks every
+ * message from another member here. It drops a forged one, and reports its sender.
+ *
+ * The rules need no state, and are the same at every peer. That is why the sender can be blamed: if
+ * Ada sends such a record to Ben, he drops it, so he never passes it on to Cy and is never accused
+ * in her place.
  */
 import { forgedMin } from '../../core/ceiling.ts'
 import { heldSiblingsMax, replicasMax } from '../../core/limits.ts'
@@ -11,10 +16,12 @@ import type { KeyCopy, Message } from '../wire/messages.ts'
 
 type Forgery = Pick<Misconduct, 'kind' | 'evidence'> & { readonly key?: Uint8Array | undefined }
 
+/** Returns what is forged in a message, or `undefined` if it passes the checks. */
 export function forgeryIn(message: Message): Forgery | undefined {
   switch (message.type) {
     case 'replicate':
-      // A key has at most N owners in each of two rings.
+      // `hintFor` lists the owners for which the receiver is to keep the write (hinted handoff). A
+      // key has at most N owners, or 2N while the ring changes from one set of owners to another.
       if (message.hintFor.length > 2 * replicasMax)
         return {
           kind: 'hint-flood',
@@ -28,7 +35,8 @@ export function forgeryIn(message: Message): Forgery | undefined {
     case 'fetched-range':
       return inCopies(message.entries, heldSiblingsMax)
     case 'handoff':
-      // Read repair sends the siblings of several copies together.
+      // Read repair sends the siblings of several replicas together, which may be more than one
+      // replica can hold. So their number is not checked here.
       return inCopies(message.entries, Number.POSITIVE_INFINITY)
     case 'put-result':
       return inStamp(message.stamp)

@@ -1,9 +1,12 @@
 /**
- * Remembers the causal contexts of tombstones that were recently garbage-collected, or *reaped*.
+ * A short memory of the deleted keys whose tombstones this peer has just garbage-collected, or
+ * *reaped*. It keeps each tombstone's causal context (its vector clock), and `replica-operation.ts`
+ * merges incoming records against that context as if the tombstone were still stored.
  *
- * Owners drop a tombstone one after the other, and messages about the key may still be in flight. A
- * slower owner could bring the tombstone back, and a delayed repair could bring the value back. So
- * a write that the remembered context covers is ignored. Any other write is new, and is stored.
+ * Owners drop a tombstone one after the other, and messages about the key may still be in flight.
+ * Say that Ada has dropped hers, and Ben has not yet. Ben could send her the tombstone again, and a
+ * delayed repair could bring her the deleted value. So she ignores a write that the remembered
+ * context covers. Any other write is new, and is stored.
  *
  * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is
  * stored and reaped again. A deleted value that arrives later is recognised by the durable record
@@ -17,7 +20,7 @@ import { recordHash } from '../../core/versions/record-hash.ts'
 import { Machine } from '../machine/io.ts'
 import type { ReapEntry } from '../wire/messages.ts'
 
-/** Records remembered of one key. */
+/** The most record hashes that are remembered for one key. */
 const hashesMax = 8
 
 interface Reaped {
@@ -30,7 +33,7 @@ interface Reaped {
 }
 
 export class ReapedKeys extends Machine {
-  /** The oldest first. */
+  /** The reaped keys, oldest first. */
   readonly #keys = new Map<string, Reaped>()
   /**
    * Reaped keys that other peers still hold, for the reaper to try again. A key beyond the limit is
@@ -52,7 +55,7 @@ export class ReapedKeys extends Machine {
     }
   }
 
-  /** Call if the record was not dropped after all. */
+  /** Takes back an `add`. Call it if the tombstone was not dropped after all. */
   undo(key: Uint8Array): void {
     this.#keys.delete(toMapKey(key))
   }

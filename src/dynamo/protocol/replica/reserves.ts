@@ -1,10 +1,16 @@
 /**
  * Fair sharing of a replica's limits, so that one flooding peer cannot block the writes of all
- * others. The limits are those on keys, on the siblings of a key, and on the hints for a peer.
+ * others. The limits are those on keys, on the siblings (concurrent values) of a key, and on the
+ * hints kept for a peer. `replica-operation.ts` and `../handoff/hinted-handoff.ts` ask here before
+ * they store more.
  *
- * The last part of each limit is a *reserve* for new writes. A peer may use as much of the reserve
- * as is still free, so one peer alone gets half. Handoff gets none of it, because honest peers
- * would pass a flood on too. A refused record stays with its sender.
+ * Most of each limit is first come, first served. The last sixteenth is a *reserve* for new writes.
+ * A peer may use as much of the reserve as is still free, but at most half of it. Say that the
+ * limit is 1,600 keys, and Ada floods this replica. She is stopped at 1,550, and the last 50 are
+ * left for the writes of Ben and the others.
+ *
+ * Records that arrive by handoff get none of the reserve. Otherwise Ben, who is honest, would use
+ * up his share by passing on Ada's flood. A refused record stays with its sender.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -16,15 +22,18 @@ import type { Witness } from '../machine/witness.ts'
 import { mayHaveRefused } from './refused-siblings.ts'
 
 /**
- * Where a record comes from: a write of the sender's own caller, one that it coordinates for
- * another peer or repeats, or handoff.
+ * Which peer sent a record, and in what capacity:
+ *
+ * - `own`: a new write of the sender's own caller.
+ * - `relayed`: a write that the sender coordinates for another peer, or sends again.
+ * - `handoff`: a stored copy that the sender passes on.
  */
 export interface Source {
   readonly peer: PeerId
   readonly as: 'own' | 'relayed' | 'handoff'
 }
 
-/** A request to use `more` of a limit, of which `used` of `max` is in use. */
+/** A request to grow by `more` under a limit of `max`, of which `used` is in use already. */
 export interface Demand {
   readonly kind: 'key-flood' | 'sibling-flood' | 'hint-flood'
   /** Tells limits of one kind apart. */

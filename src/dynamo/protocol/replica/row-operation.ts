@@ -1,6 +1,12 @@
 /**
- * The types of the operations on a key's stored row, which `replica.ts` queues. They run in order,
- * and each sees the result of the one before.
+ * The interfaces through which other modules read and change what this peer stores for one key. A
+ * key's *row* is its entry in the local storage, which holds its record (the values and their
+ * vector clock).
+ *
+ * A change is a read-modify-write: the caller hands `replica.ts` a {@link RowOperation}, whose
+ * `apply` gets the current row and returns the new one. The operations on one key are queued and
+ * run in order. So if Ada's and Ben's writes arrive together, the second sees the result of the
+ * first, and neither overwrites the other unseen.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation, Effect, StorageFailure } from '../machine/effect.ts'
@@ -10,28 +16,35 @@ export type ReplicaFailure = StorageFailure | 'overloaded'
 
 export type RowWrite = Extract<Effect, { readonly kind: 'write' }>
 
+/** What an operation wants to have written. */
 export interface RowChange {
   /** The new row: the same object if unchanged, `undefined` to drop it. */
   readonly row: LocalRow | undefined
-  /** Further rows to write with it, e.g. hints. */
+  /** Further storage writes that go into the same batch, such as the hints of hinted handoff. */
   readonly operations?: readonly BatchOperation[]
   /** Effects that wait until the batch is durable. */
   readonly then?: readonly Effect[]
-  /** Rewrites a wrong index row, even if the row is unchanged. */
+  /**
+   * True to write the key's row in the Merkle index again, even if `row` is unchanged. That repairs
+   * an index row that is wrong.
+   */
   readonly isReindexed?: boolean
 }
 
 export interface RowOperation {
   /**
-   * The peer whose share of the queue this uses. `undefined` for background work, which bounds
-   * itself.
+   * The peer on whose behalf the operation runs, and against whose share of the queue it counts. It
+   * is `undefined` for background work, which limits its own rate.
    */
   readonly from: PeerId | undefined
   /** Memory that the operation holds. @default 0 */
   readonly bytes?: number
   /** Keeps a new row in the cache, which most new rows leave at once. @default false */
   readonly staysCached?: boolean
-  /** After `'wait'`, `Replica.resume` calls this again. */
+  /**
+   * Computes the change from the current row, which is `undefined` if the key is not stored. It
+   * returns `'wait'` if it cannot decide yet, and `Replica.resume` then calls it again.
+   */
   apply(row: LocalRow | undefined): RowChange | 'wait'
   /** Called when the result is durable. */
   settled?(): void

@@ -1,6 +1,11 @@
 /**
- * Changes many of this peer's stored copies in the background: a page at a time, and each
- * serialised with the other operations on its key.
+ * A background scan that applies one change to many of this peer's stored keys. It is used by
+ * `../handoff/transfer.ts` after a ring change, and by `../absence/discard.ts` after a long
+ * absence.
+ *
+ * The scan reads a page of rows at a time, at the rate that admission control leaves for background
+ * work. Each change goes through the replica's queue for its key, so it cannot race with a write of
+ * that key.
  */
 import { transferPageRows } from '../../core/limits.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
@@ -12,8 +17,9 @@ import type { Replica } from './replica.ts'
 import type { RowChange } from './row-operation.ts'
 
 /**
- * Applies `change` to the keys that `keysOf` finds in the rows of `range`. A page that fails is
- * done again, until it succeeds.
+ * Scans the storage rows in `range`, and applies `change` to each key that `keysOf` picks from a
+ * page of them. If the scan or any change fails, the whole page is tried again after a pause, until
+ * it succeeds. So `change` may be called more than once for a key.
  */
 export function* updateAll(
   {

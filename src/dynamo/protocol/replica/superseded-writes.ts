@@ -1,8 +1,15 @@
 /**
- * The deduplication table of a replica: the dots of recently superseded writes, by key and request.
- * It detects the retries that a record no longer names.
+ * The deduplication table of a replica. It remembers the writes that were recently overwritten
+ * (*superseded*), by key and request id, with the *dot* (the version id) that each was given.
+ * `replica-operation.ts` consults it, so that a retry of such a write is not stored as a new one.
  *
- * Every update adds an entry, and evicts the oldest. So a request that is known to have a late copy
+ * Say that Ada's put of "red" is stored, while a second attempt of it is stuck on a slow link. Ben
+ * overwrites "red" with "blue". When the second attempt arrives, "red" must not come back beside
+ * "blue". A record lists only a bounded number of the writes that it has superseded, and this table
+ * recognises some that the record no longer lists.
+ *
+ * The table is in memory and bounded: every overwrite adds an entry, which evicts the oldest once
+ * the table is full. So a request that is known to have an attempt under way
  * (`../requests/stray-puts.ts`) is *pinned* in a second table, where only other pins evict it.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -22,7 +29,9 @@ export class SupersededWrites {
     return this.#recent.get(name) ?? this.#pinned.get(name)?.write
   }
 
-  /** Remembers the writes that `before` has, and `after` has not. */
+  /**
+   * Call when a key's record changes. Remembers the writes in `before` that `after` has dropped.
+   */
   remember(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {
     if (before === after || before.siblings.length === 0) return
     const current = new Set(after.siblings.map(({ request }) => request))
@@ -36,8 +45,8 @@ export class SupersededWrites {
   }
 
   /**
-   * Pins a request, whose write may be superseded already or only later. Returns false if it was
-   * pinned before.
+   * Keeps a request from being evicted by ordinary writes. Its write may be superseded already, or
+   * only later: then `remember` fills the pin in. Returns false if the request was pinned before.
    */
   pin(key: Uint8Array, request: RequestId): boolean {
     const name = nameOf(key, request)

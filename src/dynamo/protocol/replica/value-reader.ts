@@ -1,6 +1,11 @@
 /**
- * Loads large values for a read or a handoff. They have rows of their own, and the key's record has
- * only their sizes (`value-rows.ts`). `isAtHand` is true for a sibling whose value is in memory.
+ * Loads large values from storage, for the reply to a read (`../requests/replica-server.ts`) or for
+ * a handoff to another peer (`../handoff/hinted-handoff.ts`).
+ *
+ * A key may have several concurrent values, its *siblings*. When they are too large for one storage
+ * row, some get rows of their own, and the key's record keeps only their sizes (`value-rows.ts`). A
+ * sibling is *at hand* (`isAtHand`) if its value is in memory. This file fetches the others, with a
+ * limit on the number of reads at a time.
  */
 import { valueReadsMax } from '../../core/limits.ts'
 import { formatDot, type Dot } from '../../core/versions/dot.ts'
@@ -21,8 +26,9 @@ export class ValueReader extends Machine<{
   readonly #reads = new Semaphore(valueReadsMax);
 
   /**
-   * Loads values, which must fit into a message. `undefined` when one is gone or unreadable: the
-   * copy may have changed.
+   * Returns the siblings with their values loaded. The caller chooses no more than fit into one
+   * message. The result is `undefined` if a value is gone or unreadable, as when the key was
+   * overwritten after the caller had read its record.
    */
   *read(key: Uint8Array, siblings: readonly Sibling[]): Task<readonly Sibling[] | undefined> {
     if (siblings.every(isAtHand)) return siblings
@@ -30,7 +36,11 @@ export class ValueReader extends Machine<{
     return found.every(isAtHand) ? found : undefined
   }
 
-  /** Call when the row of a value is gone or damaged. A copy that names it forgets that write. */
+  /**
+   * Call when the row of a value is gone or damaged. If the key's record still refers to that row,
+   * the record forgets the write, so that another owner's copy can bring it back. Otherwise the row
+   * is only deleted.
+   */
   lose({ key, dot }: { readonly key: Uint8Array; readonly dot: Dot }): Task<boolean> {
     return this.dependencies.replica.update(key, row => {
       const isNamed =
@@ -49,7 +59,8 @@ export class ValueReader extends Machine<{
     const rows = isAtHand(sibling) ? undefined : yield* this.io.read([valueKey(key, sibling.dot)])
     const value = rows?.[0]
     if (rows !== undefined && value === undefined) spawn(this.lose({ key, dot: sibling.dot }))
-    // The size differs if another value of the same dot has won meanwhile.
+    // The size differs if the row has meanwhile been replaced by another value with the same dot
+    // (version id). That is not the value that was asked for, so the sibling stays unloaded.
     return value?.length === sibling.value?.length ? { ...sibling, value } : sibling
   }
 }

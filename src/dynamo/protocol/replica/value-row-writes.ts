@@ -1,6 +1,8 @@
 /**
- * Encodes a changed copy for storage: its own row, and separate rows for its large values
- * (`value-rows.ts`).
+ * Turns the changed record of a key into storage writes, for `replica.ts`. A small record is stored
+ * as one row. In a large one, some of the concurrent values (*siblings*) move to rows of their own,
+ * called *value rows*, and the record keeps only their sizes. `value-rows.ts` explains the layout,
+ * and `value-reader.ts` loads such values again.
  */
 import { formatDot } from '../../core/versions/dot.ts'
 import { valueBytes } from '../../core/versions/record.ts'
@@ -14,7 +16,12 @@ import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
 /** A value that is smaller than the row's limit divided by this always stays in the row. */
 const inlineDivisor = 1024
 
-/** Splits `after` into the row to store and the changes of its value rows. */
+/**
+ * Returns the row to store for a key that changes from `before` to `after`, and the writes and
+ * deletes of value rows that belong in the same batch. Values stay in the row until they add up to
+ * `bytesMax`, and further ones get value rows, unless they are tiny. A value row that `before`
+ * refers to, and the new row does not, is deleted.
+ */
 export function withValueRows(
   key: Uint8Array,
   before: LocalRow | undefined,

@@ -1,17 +1,23 @@
 /**
- * Sticky routing: keeps a stream of puts of a tab or a client with one coordinator, so that they
- * share messages and commits. Any durable owner may coordinate. Single puts follow the preference
- * list, and so do those of durable peers, whose load must be spread.
+ * Sticky routing of puts, for `coordinator-choice.ts`. Any *durable* owner of a key (one that is
+ * expected to keep its disk, such as a server) may coordinate a put. When a tab or a client makes
+ * many puts in quick succession, a *stream*, it pays to send them to the same coordinator, because
+ * they then share messages and disk commits. Single puts follow the preference list, and so do
+ * those of durable peers, whose load must be spread.
  *
- * The first coordinator to answer is preferred for {@link affinityMs}. Then the puts are spread
- * again, so a slow one cannot keep them.
+ * The first coordinator to acknowledge a put is preferred, or *pinned*, for {@link affinityMs}.
+ * Then the puts are spread again, and the first to answer wins anew. So a slow coordinator cannot
+ * keep the stream.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 
-/** The longest that a coordinator lets a deferred copy wait for the next put of a stream. */
+/**
+ * The longest that a coordinator holds back a write for an owner that the quorum does not need, in
+ * order to send it together with the next puts of a stream (`deferred-copies.ts`).
+ */
 export const lingerMsMax = 25
 
 export const affinityMs = 500
@@ -25,11 +31,16 @@ export class Affinity {
   #pin: Pin | undefined
   #acknowledgedAtMs = Number.NEGATIVE_INFINITY
   /**
-   * A key stays with the coordinator of its last put. Another may not have that write yet, and
-   * could give the next one an earlier time.
+   * The coordinator of each key's last put, with which the key stays for a while. Say that Ada
+   * coordinated the first put, and Ben, whose clock is behind, got the second. He may not have the
+   * first write yet, and could give the second an earlier timestamp.
    */
   readonly #keys = new RecentMap<string, Pin>(2 * callsAtOnceMax)
 
+  /**
+   * Returns the coordinator that a put of `key` should go to, or `undefined` if there is no
+   * preference. `isConcurrent` is true if this peer has other puts under way.
+   */
   preferred(nowMs: number, key: Uint8Array, isConcurrent: boolean): PeerId | undefined {
     // A put that follows another so closely can still share the batch of its deferred copy.
     const isInStream = isConcurrent || nowMs - this.#acknowledgedAtMs < lingerMsMax

@@ -1,6 +1,10 @@
 /**
- * Tells a device that signs out when the continuous backup has all commits so far. Until then the
- * device has the only copy of its last edits that would survive the loss of this machine.
+ * The server's side of the `flush-backup` request, which a device sends when its user signs out.
+ * The server replies once its continuous backup has all commits so far.
+ *
+ * Say that Ada edits a note and signs out at once. The server has stored the edit, but its backup
+ * may not have it yet. Until it does, Ada's device has the only copy that would survive the loss of
+ * the server's machine. The reply tells the device that this is no longer so.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
@@ -8,11 +12,16 @@ import type { MessageOf } from '../wire/messages.ts'
 
 export class BackupFlushes extends Machine<object> {
   /**
-   * Flushes the backup. A server with a backup replaces this function. It calls `done` in a step of
-   * the state machine, after a bounded time.
+   * Flushes the backup, and then calls `done`. The default is for a member without a backup, and a
+   * server with one replaces it. The replacement calls `done` within a bounded time, and inside a
+   * step of the protocol's state machine.
    */
   flush = (done: () => void): void => done()
-  /** The latest request of each peer that waits, so that a flood of them piles nothing up. */
+  /**
+   * For each peer whose flush is running, the id of its latest request. Requests that arrive
+   * meanwhile replace each other, so a flood of them takes no more memory. The last one gets a
+   * flush of its own afterwards.
+   */
   readonly #waiting = new Map<PeerId, number>()
 
   answer(from: PeerId, { id }: Pick<MessageOf<'flush-backup'>, 'id'>): void {

@@ -1,8 +1,14 @@
 /**
- * Chooses the coordinator of a put. A durable owner coordinates its callers' puts itself. Any other
- * peer takes the first reachable durable peer of the preference list, but a tab's stream of puts
- * goes to one durable owner (`affinity.ts`). A slow owner gives way to another durable owner
- * (`coordinator-health.ts`), and never to a fallback or a tab.
+ * Chooses the *coordinator* of a put: the peer that gives the write its version and replicates it
+ * to the key's owners. `put-request.ts` is the caller.
+ *
+ * A *durable* peer is one that is expected to keep its disk, such as a server. If this peer is a
+ * durable owner of the key, it coordinates its callers' puts itself. Any other peer takes the first
+ * reachable durable peer of the key's preference list. There are two refinements:
+ *
+ * - A tab that makes many puts in a row keeps them with one durable owner (`affinity.ts`).
+ * - An owner that has been slow gives way to another durable owner (`coordinator-health.ts`). It
+ *   never gives way to a tab, or to a *fallback*, which only stands in for an owner.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { fitCoordinators, nextCoordinator, partitionOfKey } from '../partition/routing.ts'
@@ -25,6 +31,7 @@ export interface ChoiceDependencies extends RequestDependencies {
   readonly health: CoordinatorHealth
 }
 
+/** Returns the next coordinator to ask apart from those `tried`, or `undefined` if none is left. */
 export function chooseCoordinator(
   dependencies: ChoiceDependencies,
   put: PutCall,
@@ -63,7 +70,8 @@ function usualCoordinator(
   // A new device (`membership/settling.ts`) is in no preference list, and must still take writes
   // while it is offline.
   const isLastResort = member?.settling.isUnderWay === true && sloppy && !tried.has(routing.self)
-  // A client saves a hop if its gateway is an owner.
+  // A client reaches other members through its *gateway*, the server that it is connected to. It
+  // saves a hop if that server is an owner and coordinates the put.
   const isGateway = (owner: PeerId): boolean =>
     gate.isClient && !neighbourhood.isBehindGateway(owner)
   // A put of an ordered backlog goes to the coordinator that keeps that order (`via`). The next

@@ -1,11 +1,15 @@
 /**
- * Deferred replication: batches the copies that a quorum does not need. With N=3 and W=2, a put
- * waits for the fastest other owner only. In a stream of puts the third owner gets several writes
- * in one message and one commit.
+ * Deferred replication: the coordinator of a put (`put-coordinator.ts`) batches the messages to
+ * those owners that the write quorum does not need. A *copy* is here the message that carries a
+ * write to one owner.
  *
- * A single put is never delayed, and neither is one that follows a read. If a needed owner is slow,
- * the deferred copy is a hedged request (Dean and Barroso, "The Tail at Scale", 2013): it leaves
- * within {@link lingerMsMax}, and counts like any other.
+ * Say that N=3 and W=2, Ada coordinates, and Ben usually answers faster than Cy. Ada and Ben make
+ * the quorum, so Ben gets each write at once. When puts come in quick succession, Cy gets several
+ * writes in one message, and stores them in one commit.
+ *
+ * A single put is never delayed, and neither is one that follows a read. If Ben turns out to be
+ * slow, Cy's copy acts as a hedged request (Dean and Barroso, "The Tail at Scale", 2013): it leaves
+ * within {@link lingerMsMax}, and its acknowledgement counts like any other.
  *
  * To *linger* is to hold copies back. The first copy for a peer goes at once, and starts a short
  * timer. Further copies wait for that timer, and leave together. If none has come, the next copy
@@ -25,9 +29,9 @@ import { lingerMsMax } from './affinity.ts'
  * {@link lingerMsMax}.
  */
 const lingerInReplyTimes = 4
-/** A larger value gains nothing from a batch. */
+/** A put whose value is larger than this is not deferred, because it gains nothing from a batch. */
 const lingeringBytesMax = 4096
-/** More open puts than this share messages and commits without waiting. */
+/** With more open puts than this, none is deferred: they share messages and commits anyway. */
 const lingeringPutsMax = 64
 /** With less time left, a put could not wait for a batch if the needed owner hangs. */
 const lingeringTimeoutMsMin = 10 * lingerMsMax
@@ -55,7 +59,10 @@ export class DeferredCopies extends Machine<{
     return [...this.#batches.values()].some(({ sends }) => sends.length > 0)
   }
 
-  /** Those of the other owners whose copy of this put may wait: the slowest, which W does not need. */
+  /**
+   * Returns those of the other `owners` whose copy of this put may be deferred: the slowest ones,
+   * which are not needed for W acknowledgements.
+   */
   among(owners: readonly PeerId[], put: PutCall, deadlineMs: number): readonly PeerId[] {
     const { routing, coordinator, logs, detector } = this.dependencies
     const { times } = detector
@@ -63,9 +70,11 @@ export class DeferredCopies extends Machine<{
     if (coordinator.open.size > lingeringPutsMax) return none
     if ((put.value?.length ?? 0) > lingeringBytesMax) return none
     if (deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
-    // A changing ring needs more than W owners.
+    // While the ring changes, a write needs a quorum in both the old and the new ring, which may
+    // take more than W owners.
     if (serving !== next) return none
-    // A teammate may be watching the list at any owner.
+    // If the key is in a list that somebody follows, the follower may be served by any owner, so no
+    // owner should get the write late.
     if (logs.countAwaited(put.key)) return none
     // One other peer always gets the write at once.
     const needed = Math.max(put.w - 1, 1)

@@ -1,8 +1,12 @@
 /**
- * A retry budget for failovers away from a peer that is alive but slow. In an overloaded ring every
- * peer is slow, and if every put failed over, the failovers alone would keep the ring overloaded. A
- * failover away from an unreachable peer is free, since it only replaces that peer's work. A
- * *failover* sends a put, or its copy, to another peer.
+ * A retry budget for *failovers*. A failover sends work to a second peer when the first does not
+ * answer in time: a caller sends its put to another coordinator (`put-request.ts`), or a
+ * coordinator sends the write to a stand-in for an owner (`put-coordinator.ts`).
+ *
+ * Say that Ada and Ben are both slow because the ring is overloaded. If every put that waits for
+ * Ada were sent to Ben too, and the other way round, the failovers alone would keep the ring
+ * overloaded. So a failover away from a peer that is alive but slow costs a token. A failover away
+ * from an unreachable peer is free, since it only replaces that peer's work.
  */
 import { Machine, type Io } from '../machine/io.ts'
 
@@ -14,7 +18,10 @@ import { Machine, type Io } from '../machine/io.ts'
 export const failoversAtOnceMax = { ofCaller: 256, ofCoordinator: 8 } as const
 const earned = { perPut: 0.05, perMs: 1 / 10_000 } as const
 
-/** A token bucket that earns a failover for twenty puts, and a few each minute. */
+/**
+ * A token bucket that starts full. It earns one token for every twenty puts, and one every ten
+ * seconds.
+ */
 export class FailoverBudget extends Machine {
   readonly #tokensMax: number
   #tokens: number
@@ -31,6 +38,7 @@ export class FailoverBudget extends Machine {
     this.#tokens = Math.min(this.#tokens + earned.perPut, this.#tokensMax)
   }
 
+  /** Spends a token for one failover. Returns false if there is none. */
   take(): boolean {
     const byTime = (this.nowMs - this.#takenAtMs) * earned.perMs
     this.#takenAtMs = this.nowMs

@@ -1,6 +1,11 @@
 /**
- * The table of in-flight gets and range reads. A read stays in it after its answer, while it
- * collects the remaining replies for read repair.
+ * The table of the reads that this peer coordinates. It starts a `GetCoordinator` for each get and
+ * a `RangeCoordinator` for each page of a list, and passes their outcomes on to the callers. Every
+ * peer has one such table (`../roles/common-peer.ts`).
+ *
+ * A read stays in the table after its caller has the answer. If Ada and Ben make up the quorum,
+ * Cy's later reply may still show that his copy is stale and needs read repair. The number of reads
+ * that wait in this way is bounded, and the oldest is finished early to make room.
  */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { listeningGetsMax } from '../../core/limits.ts'
@@ -22,13 +27,13 @@ export class OpenReads extends Machine<ReadDependencies> {
   readonly #internal = new Map<number, (outcome: GetOutcome) => void>()
   #lastInternalCall = 0
 
-  /** A get whose outcome goes to `done`, and not to a caller. */
+  /** Starts a get for the protocol's own use. Its outcome goes to `done`, and not to a caller. */
   get(asked: GetCall, done: (outcome: GetOutcome) => void): void {
     this.#internal.set(--this.#lastInternalCall, done)
     this.start(this.#lastInternalCall, asked)
   }
 
-  /** The outcome comes as a `settle` effect with the number of the call. */
+  /** Starts a caller's read. Its outcome is emitted as a `settle` effect with the number `call`. */
   start(call: number, asked: GetCall | RangeCall): void {
     const ring = this.dependencies.routing.ring()
     const read =

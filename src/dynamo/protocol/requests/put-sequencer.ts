@@ -1,8 +1,14 @@
 /**
- * A reorder buffer, which keeps the order of a device's pipelined puts at their coordinator. The
- * device sends later writes without waiting for the answers to earlier ones. Each has a sequence
- * number (`turn` on the wire), and names the numbers that it comes `after`. It begins when those
- * are acknowledged here, and is not tried otherwise.
+ * A reorder buffer, which keeps the order of a device's pipelined puts at their coordinator.
+ * `replica-server.ts` passes forwarded puts through it.
+ *
+ * A device sends later writes without waiting for the answers to earlier ones. Each has a sequence
+ * number (`turn` on the wire), and lists in `after` the numbers of the puts that must precede it. A
+ * put begins only when this coordinator has acknowledged all of those.
+ *
+ * Say that Ada's phone sends a large photo as put 1, and a caption as put 2, after 1. The caption
+ * arrives first, and waits here. If the photo is acknowledged, the caption begins. If the photo
+ * fails, or does not arrive soon, the caption is refused without being tried.
  */
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { assert } from '../../core/errors.ts'
@@ -15,7 +21,7 @@ import type { PutAnswer } from './put-coordinator.ts'
 
 type Put = MessageOf<'forward-put'>
 
-/** What a waiting put costs beside its key and value. */
+/** The bytes that a waiting put is charged against the buffer's limit, beside its key and value. */
 const putBytes = 4096
 /**
  * The answer to a put that was not started. `overloaded` tells the device that nothing was done,
@@ -100,8 +106,8 @@ export class PutSequencer extends Machine<{ readonly io: Io }> {
   }
 
   /**
-   * Ends a put. The puts behind it go on in steps of their own, or a long chain would end within
-   * one call.
+   * Records how a put has ended, and wakes the puts that wait for it. They are woken by timers and
+   * not called directly, or a long chain of puts would be worked off in one deep recursion.
    */
   #end(sequenced: SequencedPut, state: 'acknowledged' | 'failed'): void {
     sequenced.state = state

@@ -1,7 +1,12 @@
 /**
- * Read repair (the Dynamo paper, section 5): after a get, its coordinator sends the merged record
- * to each owner whose reply was stale. Only owners are repaired, because a fallback would have to
- * hand the copy back.
+ * Read repair (the Dynamo paper, section 5). A read collects a key's record from several peers and
+ * merges the replies. Its coordinator then sends the merged record to each owner whose reply was
+ * stale: if Ada replied with a new value and Ben with the one that it overwrote, Ben gets the new
+ * one.
+ *
+ * Only owners are repaired. A *fallback*, which stands in for an unreachable owner, would only have
+ * to hand the copy back. A repair is sent once, as a `handoff` message, and nobody waits for its
+ * answer.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { repairBytesMax } from '../../core/limits.ts'
@@ -50,7 +55,8 @@ function readRepairs(
   return stale.map(target => {
     const known = replies.get(target) ?? emptyRecord
     const parts = missingParts(merged, known, partBytesMax, repairBytesMax)
-    // Anti-entropy brings what is left of a large record.
+    // The coordinator may know only the sizes of some values of a large record. It leaves out the
+    // parts that need those values, and anti-entropy delivers them later.
     const ready = parts.filter(({ record, hasValues }) => !hasValues || isWhole(record))
     return { target, records: ready.map(({ record }) => record) }
   })

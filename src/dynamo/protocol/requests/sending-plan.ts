@@ -1,6 +1,13 @@
 /**
- * Plans who gets a write: every owner, or the next reachable peer in its place (hinted handoff; the
- * Dynamo paper, section 4.6).
+ * Decides to which peers the coordinator of a put (`put-coordinator.ts`) sends the write. Every
+ * reachable owner of the key gets it. For an owner that cannot be reached, the next reachable peer
+ * on the ring stands in as a *fallback*: it stores the write with a *hint*, a note to deliver it to
+ * that owner later (hinted handoff; the Dynamo paper, section 4.6).
+ *
+ * Say that Ada, Ben and Cy own a key, Ada coordinates, and Cy is down. Ada sends the write to Ben,
+ * and to Dee with a hint for Cy. If no fallback is available, Ada keeps the hint for Cy herself. So
+ * every owner gets either the write or a hint. The exception is full replication, where an absent
+ * member gets no hints and catches up by anti-entropy.
  */
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -9,13 +16,17 @@ import { ownersInBoth } from '../membership/rings.ts'
 import { firstReachable, expectedAmong, type Routing } from '../partition/routing.ts'
 
 export interface SendingPlan {
-  /** The owners that each other peer gets the write for. An owner gets it for itself. */
+  /**
+   * Each peer that is sent the write, with the owners on whose behalf it gets it: itself if it is
+   * an owner, an unreachable owner if it is a fallback, and none if it owns the key only during a
+   * ring change.
+   */
   readonly recipients: Map<PeerId, readonly PeerId[]>
-  /** Owners that the coordinator keeps a hint for. */
+  /** The owners for which the coordinator itself stores a hint. */
   readonly ownHints: readonly PeerId[]
 }
 
-/** Fallbacks are used only if `sloppy`. */
+/** Plans a write to `partition`. Fallbacks are used only with a `sloppy` quorum. */
 export function sendingPlan(routing: Routing, partition: number, sloppy: boolean): SendingPlan {
   const owners = expectedAmong(routing, routing.ring().owners(partition))
   const others = without(owners, routing.self)
