@@ -1,6 +1,10 @@
 /**
- * Forwards a list's change feed from the leader to a tab. The next leader goes on from the last
- * page that arrived, and no page is left out.
+ * Reads a list's change feed in any tab, for `carrier.ts`. Only one tab, the *leader*, runs the
+ * peer, so the feed runs there and sends its pages to this tab.
+ *
+ * The feed survives a change of the leader. Say that Ada's second tab has received page 3 when she
+ * closes the leading tab. The open call is then sent to the next leader with the cursor of page 3,
+ * so the reader misses no page.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { ListChanges } from '../../api/changes.ts'
@@ -14,9 +18,10 @@ export function carriedChanges(
   signal: AbortSignal | undefined
 ): AsyncIterable<ListChanges> {
   return pulled<ListChanges>(signal, async (push, over) => {
+    // `calls.run` sends this same object to each new leader, and `next` keeps its cursor current.
     const rest = { ...asked }
-    // The first page of the next leader waits for the page before it, or it would replace one that
-    // the reader has not taken yet.
+    // `push` replaces a page that the reader has not taken yet, and a new leader does not know that
+    // one is waiting. So each page is pushed only after the one before it was consumed.
     let consumed = Promise.resolve()
     const next = (page: ListChanges): Promise<void> => {
       rest.cursor = page.cursor

@@ -1,17 +1,23 @@
 /**
- * Forwards a tab's updates to the leader tab, exactly once across a failover. The next leader gets
- * the same write again: the same request id, context and value. So a change does not count twice.
+ * The calling tab's side of an update, for `carrier.ts`. One tab, the *leader*, runs the peer, but
+ * the app's update function cannot leave the tab that called. So the leader reads the key, and
+ * calls back with a *round*: the key's current values (its siblings). This tab runs the function on
+ * them, and answers with the write (`Decide`).
  *
- * An update first waits for a read of the owners. If the user closed the page then, it would be
- * lost: its function has not run, and a closing page gets no more messages. So the leader sends the
- * cached copy in advance, as an *offer*. A closing tab applies the function to the offer, and sends
- * the result in the call `hurry`, which needs no answer. An edit that is on the screen needs no
- * offer: its call has the value, and the leader writes that if the tab has gone.
+ * This file solves two problems.
  *
- * The leader runs the peer, but the update's function stays in the calling tab. So the leader calls
- * back with a *round*, which has the key's siblings, and the tab answers with the write (`Decide`).
- * A round is one of three kinds: an offer, a *draft* whose write is only stored in case the page
- * ends, or a real round after the read.
+ * 1. The leader may change in the middle. Say that Ada adds 1 to a counter, and the leader stores
+ *    the write and is closed before it answers. The next leader gets the very same write, with the
+ *    same request id, context and value, so the counter rises by 1 and not by 2.
+ * 2. The calling tab may close in the middle. Say that Ben closes his tab while the leader still
+ *    waits for the read. His function has not run, and a closing page gets no more messages, so his
+ *    edit would be lost. So the leader sends its cached copy of the key in advance, as an *offer*.
+ *    A closing tab runs the function on the offer, and sends the result in the call `hurry`, which
+ *    needs no answer. An edit that is on the screen already needs no offer: its call has the value,
+ *    and the leader writes that if the tab has gone.
+ *
+ * So there are three kinds of round: an offer, a *draft* whose write is only stored in case the
+ * page ends, and a *real* round, which follows the read.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -40,7 +46,7 @@ interface OpenUpdate {
   readonly isPlain: boolean
   /** Aborts when its call has ended. */
   readonly ended: AbortController
-  /** Its write, which every leader gets. */
+  /** The write from the first real round, or from the offer. Each later leader gets it too. */
   firstWrite?: Promise<PlannedWrite>
   offer?: UpdateRound
 }
@@ -166,7 +172,10 @@ export class CarriedUpdates {
     })
   }
 
-  /** An edit of a value that has expired since the offer would expire with it. */
+  /**
+   * Returns the offer, unless its value has expired since the leader sent it. An edit of that value
+   * would inherit the expiry, and vanish at once.
+   */
   #unlessExpired(offer: UpdateRound | undefined): UpdateRound | undefined {
     const { clock, stateCopy } = this.#tab
     const expiresAtMs = keptExpiryMs(offer?.siblings ?? []) || Infinity
@@ -174,7 +183,7 @@ export class CarriedUpdates {
   }
 }
 
-/** The round of an update that follows this write. */
+/** Builds the round for the next update of the same key, in which `write` is the only sibling. */
 function roundAfter(write: PlannedWrite, { standIn }: UpdateRound): UpdateRound {
   const { value } = write
   return {

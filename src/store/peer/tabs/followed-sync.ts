@@ -1,10 +1,14 @@
 /**
- * A follower tab's copy of the states of `peer.sync()`, such as `'saving'`. Only the leader tab
- * runs the peer. `snapshot()` is synchronous and cannot ask the leader, so the leader pushes the
- * state of every scope: a key, a list, or the whole peer.
+ * A tab's copy of the states that `peer.sync()` reports, such as `'saving'`. `tab.ts` uses it while
+ * the tab is a *follower*, which means that another tab, the *leader*, runs the peer.
  *
- * The leader reports that a write has begun before it answers the call. Until that answer, the
- * follower counts the write as `'saving'` itself.
+ * `snapshot()` is synchronous, and cannot ask the leader. So the leader pushes the state of every
+ * *scope*, which is a key, a list or the whole peer (`sync/outbox/sync-scopes.ts`).
+ *
+ * That leaves a gap. Ada writes in a follower, and her app calls `snapshot()` on the next line,
+ * before the leader has heard of the write. The answer must not be `'on the server'`. So the
+ * follower itself counts a write as `'saving'` until its call is answered. The leader reports the
+ * write before it sends that answer.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { SyncState } from '../../api/sync.ts'
@@ -45,7 +49,7 @@ export class FollowedSync {
     return calls.run('syncNews', [], { signal, attempt: () => onUpdate })
   }
 
-  /** This tab runs the peer now, so the former leader's states become outdated. */
+  /** Drops the last leader's states. Call it when this tab has become the leader itself. */
   forget(): void {
     this.#fromLeader = undefined
   }
@@ -75,8 +79,8 @@ export class FollowedSync {
   }
 
   /**
-   * `scopes` is what `scopesOf` gives. The state is `undefined` if neither this tab nor a leader
-   * has said anything.
+   * Returns the state of `scopes[0]`. The other names are the scopes that enclose it, as `scopesOf`
+   * gives them. Returns `undefined` if this tab has no write there, and no leader has reported yet.
    */
   state(scopes: readonly [string, ...string[]]): SyncState | undefined {
     const [name] = scopes

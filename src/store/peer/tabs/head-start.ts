@@ -1,15 +1,20 @@
 /**
- * Lets a page draw from its database before its engine starts. The engine's script, and its index of
- * all copies, would take the main thread from the first rows.
+ * Delays the start of the *engine*, the code that runs the peer, so that a page can first draw its
+ * cached data straight from the database (`early-reads.ts`). Loading the engine's script and
+ * indexing all cached copies would otherwise keep the main thread from drawing the first rows.
+ * `tab.ts` owns this class.
  *
  * One read often leads to the next: an app reads its teams, draws them, and then reads the tasks of
- * one. So the engine waits for a pause in the reads.
+ * one team. So the engine does not start after the first read, but when the reads have paused for
+ * `pauseMs`, as in a debounce.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { within } from '../../support/wait.ts'
 
 const pauseMs = 100
-/** The head start of an app that never pauses, or of a database that does not answer. */
+/**
+ * The longest delay. It applies if the app never stops reading, or the database does not answer.
+ */
 const headStartMsMax = 2000
 
 export class HeadStart {
@@ -27,7 +32,7 @@ export class HeadStart {
     this.#ended = within(clock, headStartMsMax, end => (this.end = end))
   }
 
-  /** The result of an early read, or `undefined` if it fails. */
+  /** Holds the engine back while `read` runs. Returns its result, or `undefined` if it fails. */
   async during<Result>(read: Promise<Result>): Promise<Result | undefined> {
     const pause = (this.#pause ??= Promise.withResolvers())
     this.#cancelPause?.()

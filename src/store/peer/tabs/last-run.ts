@@ -1,7 +1,13 @@
 /**
- * A startup cache: one row that lets the next page start before the peer's code has arrived. It has
- * who the peer is, whom it knew, what it may read, and the key that seals contexts. It counts only
- * for the same library version and options, which are then known to be good.
+ * Reads the startup cache: one database row in which the peer's last run has left what a page needs
+ * to start before the peer's code has loaded. `last-run-row.ts` writes the row. With it,
+ * `createPeer` can resolve early, and the page can show its cached data (`early-reads.ts`).
+ *
+ * The row has the peer's id and status, the members that it knew, the key prefixes that its access
+ * token may read, and the key that *seals* (authenticates) the contexts that reads give to the app.
+ *
+ * The row is valid only under the same `runName`, which stands for the library's version and the
+ * options. A peer has started with those before, so they need no second check.
  */
 import type { Grant } from '../../../dynamo/core/members/grants.ts'
 import { sealWithKey, type ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
@@ -15,13 +21,13 @@ export interface LastRun {
   readonly seal: ContextSeal
   readonly grants: readonly Grant[]
   readonly tombstoneGraceMs: number
-  /** Is set if the peer was a full replica. */
+  /** Present only if the peer was a *full replica*, which stores every key of its cluster. */
   readonly fullReplica?: { readonly isFounder: boolean } | undefined
 }
 
 export interface LastRunRow extends Pick<LastRun, 'fullReplica'> {
   readonly runName: string
-  /** The stored name of `stateCopy`. */
+  /** `LastRun.stateCopy`, under the name that it has in the stored row. */
   readonly mirror: PeerStateCopy
   readonly seal: readonly [tag: number, key: readonly number[]]
   /** The prefixes that the peer may read. @default all keys */
@@ -29,6 +35,7 @@ export interface LastRunRow extends Pick<LastRun, 'fullReplica'> {
   readonly tombstoneGraceMs: number
 }
 
+/** Returns `undefined` if there is no row, or if it was written under another `runName`. */
 export async function readLastRun(
   storage: Pick<Storage, 'read'>,
   runName: string

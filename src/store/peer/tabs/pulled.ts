@@ -1,12 +1,21 @@
 /**
- * Turns a call that pushes items into an async iterator, with backpressure. The producer waits for
- * the reader, so a slow reader of a watch gets the latest state.
+ * Adapts a producer that pushes items through a callback to an async iterator, with backpressure.
+ * Watches and change feeds reach a tab as such callbacks (`carrier.ts`, `carried-changes.ts`), and
+ * the app reads them with `for await`.
+ *
+ * The buffer holds one item, and the producer should await each `push`. If it pushes again before
+ * the reader has taken the item, the new item replaces the old one. So a slow reader of a watch
+ * gets the latest state, and no queue builds up.
  */
 import { abortable } from '../../engine/runtime/iterators.ts'
 
-/** Resolves when the reader wants another item. An item that was not taken yet is replaced. */
+/** Hands over an item, in place of any that was not taken. Resolves when the reader wants more. */
 export type Push<Item> = (item: Item) => Promise<void>
 
+/**
+ * Calls `produce` when the reader asks for its first item. The iterator ends when `produce` has
+ * resolved and its last item is taken, and throws if `produce` rejects.
+ */
 export function pulled<Item>(
   signal: AbortSignal | undefined,
   produce: (push: Push<Item>, signal: AbortSignal) => Promise<void>

@@ -1,6 +1,10 @@
 /**
- * The RPC interface from a tab to the leader tab, which runs the peer. A *route* lasts for one
- * leader's term. Calls go by name, and may call back. A follower's route is a BroadcastChannel.
+ * The RPC interface by which a tab calls the peer. Of the tabs that share a database, one is the
+ * *leader* and runs the peer, and the others are *followers*.
+ *
+ * A *route* is a tab's connection to one leader, so a tab gets a new route whenever the leader
+ * changes. A follower's route goes over a BroadcastChannel. A call names its procedure by a string,
+ * and the leader may call back while the call is open, for example with the items of a watch.
  */
 import type { RingMember, RingOptions } from '../../../dynamo/core/ring/ring.ts'
 import type { PeerStatus } from '../../api/status.ts'
@@ -19,13 +23,13 @@ export interface PeerStateCopy {
   readonly members: readonly MemberInfo[]
   readonly metrics: Readonly<Record<string, number>>
   /**
-   * The state of the whole peer. It stands for every scope only until a leader has told their
-   * states (`followed-sync.ts`).
+   * The `sync()` state of the whole peer. A tab also gives it as the state of each key and list,
+   * until a leader has sent those (`followed-sync.ts`).
    */
   readonly sync: SyncState
   readonly hasRefused: boolean
   readonly clockLeadMs: number
-  /** The inputs of the ring function, which are far smaller than its result. */
+  /** What a tab needs to compute the rings itself. That is far smaller than the rings. */
   readonly rings: {
     readonly options: RingOptions
     readonly next: readonly RingMember[]
@@ -39,5 +43,8 @@ export interface Route {
   call(name: CallName, input: readonly unknown[], caller: AskedCaller): Promise<unknown>
 }
 
-/** Silence is counted in ticks, not in time: when the whole browser sleeps, nobody is suspected. */
+/**
+ * The interval of a tab's timer. Tabs measure each other's silence by counting these ticks, and not
+ * by the clock. So when a laptop sleeps for an hour, no tab takes another for hung afterwards.
+ */
 export const tickMs = 1000

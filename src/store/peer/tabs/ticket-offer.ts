@@ -1,4 +1,12 @@
-/** Lets each leader call this tab's `ticket` function. A function cannot cross to another tab. */
+/**
+ * Lets the *leader*, the tab that runs the shared peer, get a *ticket* (a signed access token) from
+ * this tab's `ticket` function. `tab.ts` makes this offer.
+ *
+ * Say that yesterday's tab leads, and its login has expired. Ada signs in again in a new tab, so
+ * only that tab's function can fetch a ticket. A function cannot be sent to another tab. So the new
+ * tab keeps the call `offerTickets` open, and the leader calls back through it when it needs a
+ * ticket. Like every open call, it is repeated to each new leader.
+ */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { fetchTicketWithTimeout } from '../../engine/access/ticket-timeout.ts'
@@ -14,7 +22,10 @@ interface OfferingTab {
   readonly platform: { readonly clock: Clock }
 }
 
-/** Lasts until the tab stops. Its login may change then, so its function is called no more. */
+/**
+ * Offers `source` until this tab's peer stops. After that the tab may sign in as another user, so
+ * its function is not called any more.
+ */
 export function offerTickets(
   { id, calls, stopped, platform }: OfferingTab,
   source: TicketSource
@@ -24,10 +35,11 @@ export function offerTickets(
   const ask = async (peerId: string): Promise<string> => {
     try {
       const text = await fetchTicketWithTimeout(source, peerId, platform.clock, over.signal)
-      // The leader says what is wrong with it. A `Response`, say, could not be sent there.
+      // A result that is no string, such as a `Response`, may be impossible to send to another tab.
+      // The leader gets an empty text in its place, and reports what is wrong.
       return typeof text === 'string' ? text : ''
     } catch (cause) {
-      // Of other errors, the channel carries no message.
+      // The channel between tabs carries the message of a `StoreError`, but not of other errors.
       throw new StoreError('ERR_NOT_ADMITTED', reasonOf(cause), { cause })
     }
   }

@@ -1,7 +1,21 @@
-/** Sequence numbers for a tab's write calls, by which a leader deduplicates them (`README.md`). */
+/**
+ * Gives each write call of a tab a sequence number, so that a repeated call counts once.
+ * `carrier.ts` wraps its write calls in `during`.
+ *
+ * Only one tab, the *leader*, runs the peer. Say that Ada's second tab adds 1 to a counter. The
+ * leader stores the write, and is closed before it answers. Her tab sends the call again to the
+ * next leader, which finds the tab's id and the call's number in its records, and does not add 1
+ * again (`README.md`, "What becomes of open calls").
+ *
+ * Each call also carries `firstOpen`, the number of the tab's oldest unanswered call. The tab will
+ * repeat no call before that one, so the leader can delete their records.
+ */
 import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.ts'
 
-/** A request as it crosses to the leader. It changes before it is sent again. */
+/**
+ * The options of a call, as they are sent to the leader. Before the call is sent again, the tab
+ * sets `call.isRepeated`, and may fill in `requestId`.
+ */
 export interface NumberedRequest extends CheckedRequestOptions {
   requestId: CheckedRequestOptions['requestId']
   readonly call: TabCall & { isRepeated: boolean }

@@ -1,12 +1,20 @@
 /**
- * Assigns dots to the unsent writes that a device exports in a backup, so that a later import does
- * not resurrect them.
+ * Keeps the import of a device's backup from bringing back old values. `outbox.ts` calls this file
+ * when the device exports writes that it has not sent yet.
  *
- * A backup holds records, so each of its writes needs a dot. The device may deliver the same write
- * later, and the coordinator then mints another. So the outbox entry adds the backup's dot to its
- * own context, as if it had seen that copy of itself. From there the dot passes to every write that
- * follows, and into the key's *grave*, the record that outlasts a garbage-collected tombstone. An
- * import therefore finds the exported write superseded.
+ * A backup holds records, and each write in a record needs a *dot*, its event in the key's version
+ * vector. An unsent write has none, because only a coordinator mints dots. So the export gives it a
+ * *backup dot*, which is computed from the device's id and the write's request id.
+ *
+ * Say that Ada writes "milk" offline, and exports a backup. Later her device sends the write, which
+ * gets a second dot from its coordinator. Ben replaces "milk" with "tea", and Ada imports her
+ * backup. If the key's owners had never heard of the backup dot, they would take the exported
+ * "milk" for a concurrent write, and show it beside "tea".
+ *
+ * So the export also adds the backup dot to the causal context of the outbox entry, as if the write
+ * had seen that copy of itself. From there the dot passes to every later write, and into the key's
+ * *grave*, the record that outlasts a garbage-collected tombstone. An import therefore finds the
+ * exported write superseded.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { contextTokenActorsMax } from '../../../dynamo/core/limits.ts'
@@ -20,8 +28,9 @@ import { backupDot } from '../../../dynamo/core/versions/client-dots.ts'
 import type { OutboxEntry } from './entry.ts'
 
 /**
- * Gives each unacknowledged entry of one key its backup dot, and those of the entries that it has
- * seen. Returns the entries that changed.
+ * Takes the outbox entries of one key. Adds to the context of each unacknowledged entry its own
+ * backup dot, and the backup dots of the unacknowledged entries that it has seen. Returns the
+ * entries that have changed.
  */
 export function assignBackupDots(
   device: PeerId,
@@ -36,7 +45,8 @@ export function assignBackupDots(
     const missing = requests
       .flatMap(request => dots.get(request) ?? [])
       .filter(dot => !covers(context, dot))
-    // A device that stays offline adds an actor with each edit that it backs up.
+    // Each backup dot adds an actor to the context, and a device that stays offline makes one for
+    // each edit that it backs up. An entry whose context would exceed the limit is left as it is.
     if (missing.length === 0 || context.vector.size + missing.length > contextTokenActorsMax)
       continue
     entry.seen = { context: withDots(context, missing), writes }
@@ -46,9 +56,10 @@ export function assignBackupDots(
 }
 
 /**
- * True if `context` has an acknowledged entry without its backup dot. The device sent the write,
- * the user exported a backup, and then the acknowledgement came. So the owners have never seen that
- * dot. Unless the next write brings it, an import would show the old value beside the new one.
+ * True if `context` covers an acknowledged entry, but not that entry's backup dot. That happens in
+ * this order: Ada's device sends a write, she exports a backup, and then the acknowledgement comes.
+ * The write left without the backup dot, so the owners have never seen it. `entry-maker.ts` then
+ * adds the dot to her next write. Otherwise an import would show the old value beside the new one.
  */
 export function lacksBackupDot(
   device: PeerId,

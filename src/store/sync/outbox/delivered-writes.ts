@@ -1,14 +1,19 @@
 /**
- * Detects acknowledged writes that the owners have lost. Each record that they send is compared
- * with the entries of its key, and a write that they have lost is sent again (`recovery.md`, "After
- * the acknowledgement").
+ * Detects writes that the owners of a key have acknowledged and then lost, and sends them again.
+ * The outbox (`outbox.ts`) passes in the records that reads and change feeds bring, and this class
+ * compares each with the outbox entries of its key (`recovery.md`, "After the acknowledgement").
  *
- * A write may also be absent because it was deleted, and its tombstone was garbage-collected
- * (*reaped*). It must not be sent again then.
+ * The hard part is that an absent write need not be lost. Say that Ada's device has written "milk",
+ * and a later read finds nothing. If the server has lost its disk, her device must send "milk"
+ * again. But perhaps Ben has deleted it, and his tombstone has been garbage-collected (*reaped*).
+ * Sending it again would then undo his delete. `#wasDeletedAndReaped` tells the two cases apart.
  *
- * A *receipt* is a write's acknowledgement. A *retained* write stays on the disk after that, for a
- * resend. A *repetition* is an attempt whose write the owners had already. An *echo* is a dot that
- * a read has shown before the receipt came (`entry-state.ts`).
+ * The terms, whose types are in `entry-state.ts`:
+ * - A *receipt* is what the device remembers of a write's acknowledgement.
+ * - A *retained* write stays on the device's disk after the acknowledgement, for a resend.
+ * - A *repetition* is an attempt whose write the owners had already. Their answer does not say what
+ *   the key holds now, so the receipt has `isUnreadRepetition` until a read has found the write.
+ * - An *echo* is the device's own write as a read has shown it before the acknowledgement came.
  */
 import { writeOf } from '../../../dynamo/core/versions/order.ts'
 import { afterPut } from '../../../dynamo/core/versions/puts.ts'
@@ -64,9 +69,10 @@ export class DeliveredWrites {
 
   /**
    * Records that the owners show a write whose acknowledgement has not come. Suppose that a feed
-   * shows the write, and then another user's write that supersedes it. The second record no longer
-   * names the first write, so only the echo tells that it is superseded. The entry's row on the
-   * disk gets the echo now, or the write would be shown again after a reload.
+   * shows Ada's write, and then a write of Ben that supersedes it. The second record no longer
+   * names her write, so only the dot that she noted from the first, the echo, tells that it is
+   * superseded. The entry's row on the disk gets the echo at that moment, or Ada would see her old
+   * value again after a reload.
    */
   #recordEcho(entry: OutboxEntry, record: WholeRecord): void {
     entry.recordEcho(record)
@@ -100,8 +106,8 @@ export class DeliveredWrites {
     // The write replaced a value, and has expired since. No device keeps the delete of an expiry,
     // so after a restore from an old backup only this write can take that value away again.
     if (receipt.isRetained && entry.hasExpiredIn(record)) return true
-    // The servers validate writes. Ben's later edit contains Ada's change, but after a restore they
-    // accept her change only from her.
+    // Here the servers validate writes. Ben's later edit contains Ada's change, but after a restore
+    // they may accept that change only from Ada. So her device keeps its write.
     const isChecked = this.#dependencies.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isRetained && isChecked && !isDeleted(record)) return true
     // The write may not be in a backup yet, and the later edit may be the back end's, which no
@@ -140,12 +146,14 @@ export class DeliveredWrites {
   }
 
   /**
-   * Why does a read lack a delivered write? Either the owners have lost it, and it must be sent
-   * again. Or somebody has deleted it and the tombstone is reaped, and sending would bring it back.
+   * Decides why a read lacks a delivered write. Returns false if the owners may have lost it.
+   * Returns true if somebody may have deleted it and the tombstone is reaped, so that a resend
+   * would undo the delete.
    *
-   * Usually the age of the acknowledgement tells. That of a repetition does not, since the write
-   * itself may be much older. So such a write is sent once more. Owners that had lost it write it
-   * anew. If they still know it, and a read lacks it again, it was deleted.
+   * Usually the age of the acknowledgement decides, because a tombstone is kept for a grace period.
+   * That fails if the acknowledgement answered a repetition, since the write itself may be much
+   * older. So such a write is sent once more. Owners that had lost it now store it anew. If they
+   * answer again that they know it, and a read lacks it again, then it was deleted.
    */
   #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
     if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false

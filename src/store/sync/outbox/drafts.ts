@@ -1,9 +1,17 @@
 /**
- * Drafts: provisional writes that are stored while their final form waits for a read, so that a
- * reload loses no edit (`editing.md`, "Drafts").
+ * Keeps an edit safe from a reload while the edit waits for a read. The outbox (`outbox.ts`), the
+ * device's queue of unsent writes, owns this class (`editing.md`, "Drafts").
  *
- * A draft is stored with its `callRecords`, which deduplicate its calls (`taken-calls.ts`). In
- * this run they suppress a repeated call only once the write has entered the outbox (`isExecuted`).
+ * Say that Ada puts a value into a collection. The put replaces what the key's owners have, so the
+ * peer reads the key first, and the answer is slow. If she reloaded now, her edit would be lost. So
+ * the peer stores a *draft*: the same edit, made to the device's local copy. A draft is not sent.
+ * When the answer comes, the real write, its *final form*, takes the draft's place. If the page
+ * ends before that, the next start finds the draft, and sends it like any offline write.
+ *
+ * A tab repeats its open calls when another tab takes over the peer. So a draft is stored with
+ * `callRecords`, by which the peer recognises a repeated call (`taken-calls.ts`). While the peer
+ * that made the draft still runs, these records count only once the write has entered the outbox
+ * (`isExecuted`).
  */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'
@@ -69,7 +77,10 @@ export class Drafts {
     void this.drop(draft)
   }
 
-  /** Deletes a draft that no write has taken the place of. */
+  /**
+   * Deletes a draft for good, and takes back the records of its calls that were not executed. Does
+   * nothing if a write has taken the draft's place.
+   */
   async drop(draft: OutboxEntry): Promise<void> {
     if (!this.#drafts.delete(draft)) return
     this.#steps.deduplication.rollBack(draft.callRecords.filter(({ isExecuted }) => !isExecuted))

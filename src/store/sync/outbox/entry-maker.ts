@@ -1,11 +1,16 @@
 /**
- * The factory of outbox entries. It gives each entry a sequence number, and links it to the earlier
- * entries that its writer has seen, so that it supersedes them.
+ * Turns a write into an entry of the *outbox*, the device's queue of unsent writes (`outbox.ts`).
+ * It gives the entry a sequence number, and links it to the earlier entries that its writer has
+ * seen, so that it supersedes them.
  *
- * A write gets its *real dot*, its id in the vector clock, from its coordinator. Until then it has
- * a *provisional* dot, which means nothing to the owners. So a new entry lists such a write by its
- * request id, in `follows`. An *echo* is a real dot that a feed has shown before the
- * acknowledgement came, and a *backup dot* is one that an export has assigned (`backup-dots.ts`).
+ * Normally a write supersedes another by having that write's *dot*, its event in the version
+ * vector, in its context. But only a coordinator mints a *real* dot. Say that Ada writes "milk"
+ * offline, and then changes it to "tea". "Milk" has only a *provisional* dot, a local placeholder
+ * that means nothing to the key's owners (`provisional.ts`). So the entry for "tea" drops that dot
+ * from its context, and lists the request id of "milk" in `follows`.
+ *
+ * An *echo* is a write's real dot that a change feed has shown before the acknowledgement came. A
+ * *backup dot* is one that an export has given to an unsent write (`backup-dots.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -35,6 +40,7 @@ export class EntryMaker {
     this.#lastNumber = Math.max(this.#lastNumber, entry.number)
   }
 
+  /** True if writes of this key are *dependent writes*, such as actions (`dependent-writes.ts`). */
   isDependent(name: string): boolean {
     return this.#dependencies.platform.outboxPolicy?.isDependent(name) === true
   }
@@ -92,9 +98,9 @@ export class EntryMaker {
   }
 
   /**
-   * Returns the entry under a fresh request id. The owners may know the id that a caller has
-   * chosen, and would then drop the write as a retry. The unsent edits that the entry replaces
-   * would be lost with it.
+   * Returns a copy of the entry under a fresh request id, for an entry that replaces unsent edits.
+   * If the caller has chosen the id, the owners may know it already, and would drop the write as a
+   * retry. The replaced edits would then be lost with it.
    */
   withFreshRequestId(entry: OutboxEntry): OutboxEntry {
     const { protocol, random } = this.#dependencies

@@ -1,7 +1,13 @@
 /**
- * The keys with a write that this device has accepted, and that no owner has yet. An application
- * sees such a write like a hinted copy that has yet to reach the owners: `keys()` lists it,
- * `status().hints` counts it, and it has the events of a key and of a hint.
+ * Tracks the keys that have an offline write: one that the app already relies on, and that no peer
+ * has acknowledged yet. The outbox (`outbox.ts`) owns this class, and tells it of each change.
+ *
+ * To the application, such a write looks like Dynamo's hinted handoff, with this device holding the
+ * hint. Say that Ada writes the key "cart" on a train. `keys()` then lists "cart", `status().hints`
+ * counts it, and her peer emits `key:changed` and `hint:stored`. When the write has been
+ * acknowledged, the peer emits `hint:delivered`.
+ *
+ * In this file, a *name* is a key as a string (`toMapKey`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
@@ -26,7 +32,9 @@ export class OfflineKeys implements Unsent {
   readonly #dependencies: Pick<Run, 'protocol' | 'events'>
   readonly #entries: Entries
   readonly #byName = new Map<string, OfflineKey>()
-  /** The names in order, which are reused between the pages of a listing. */
+  /**
+   * The sorted keys of `#byName`. They are cached, so that each page of a listing need not sort.
+   */
   #sortedNames: readonly string[] | undefined
 
   constructor(dependencies: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
@@ -66,6 +74,7 @@ export class OfflineKeys implements Unsent {
     )
   }
 
+  /** Returns the keys with an offline write that have this prefix and follow `after`, in order. */
   keysIn({ prefix, after }: CheckedListing): readonly Uint8Array[] {
     const start = toMapKey(prefix)
     const last = after && toMapKey(after)

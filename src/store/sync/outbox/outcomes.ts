@@ -1,9 +1,11 @@
 /**
- * Builds the `PutOutcome` of a write that the outbox answers without a coordinator, such as one
- * that is only stored on an offline device. Callers can then treat it like the protocol's answer.
+ * Builds the result of a put (`PutOutcome`) for the cases in which no coordinator has answered it.
+ * For example, Ada writes while she is offline, and her call resolves as soon as the write is in
+ * the outbox on her disk. The result has the same shape as the protocol's answer, so that the code
+ * above the outbox treats both alike.
  *
- * Such a write has no dot (its event in the vector clock) yet, so it gets a *provisional* one,
- * which is made of its request id.
+ * Such a write has no dot (its event in the version vector) yet. The result has a *provisional* dot
+ * in its place, which is computed from the request id (`provisional.ts`).
  */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -18,9 +20,9 @@ import { provisionalDot } from './provisional.ts'
 type Dependencies = Pick<Run, 'options' | 'protocol' | 'ringPeer'>
 
 /**
- * True for a write that has missed its quorum only because owners are away, while some peers have
- * stored it. A device counts that as a success. Overloaded owners are no such excuse, because they
- * soon take a retry.
+ * True for a write that some peers have stored, and that has missed its quorum only because other
+ * owners are away. A device counts that as a success. It does not if the owners were overloaded,
+ * because they will soon accept a retry.
  */
 export function lacksAbsentPeers({ status, acknowledged, isOverload }: PutOutcome): boolean {
   return status === 'quorum' && acknowledged.length > 0 && !isOverload
@@ -45,8 +47,8 @@ export function unsentOutcome(
 }
 
 /**
- * The outcome of a write that a read has found at the owners. The device has cached that read, so
- * the entry needs no real dot, and leaves the outbox.
+ * The outcome of a write that was never acknowledged, but that a read has found at the key's
+ * owners. The device has cached that read, so the entry needs no real dot, and leaves the outbox.
  */
 export function foundOutcome(dependencies: Dependencies, entry: OutboxEntry): PutOutcome {
   const found = {

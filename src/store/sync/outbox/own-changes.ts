@@ -1,6 +1,14 @@
 /**
- * Computes a write's *own change*: the delta that its user made, without the edits of others that
- * the value contains. When writes are coalesced, their deltas are squashed.
+ * Computes a write's *own change*: the delta that its user has made, without the edits of others.
+ * `entry-maker.ts` attaches it to a new outbox entry, and `rebasing.ts` uses it.
+ *
+ * A write of a data type (a CRDT) carries the whole value. Say that Ada sets the price of a job,
+ * and Ben then ticks it as done. His write contains her price too. If the server is restored from a
+ * backup that lacks her edit, its validation may reject his write, because he may not set prices.
+ * His device then *rebases* the write: it applies only his own change, the tick, to the server's
+ * value (`recovery.md`, "Rebasing").
+ *
+ * When a later write replaces an earlier one in the outbox, their two deltas are squashed into one.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -13,7 +21,9 @@ import { mergeStores } from '../../crdt/merge.ts'
 import { changedLeaves, squashed, type OwnChange } from '../../crdt/own-change.ts'
 import type { OutboxEntry, Write } from './entry.ts'
 
-/** `undefined` if `read` meets a value that is not of a data type, or is encrypted. */
+/**
+ * Runs `read`. Returns `undefined` if it meets a value that is not of a data type, or is encrypted.
+ */
 export function ofDataTypes<Result>(read: () => Result): Result | undefined {
   try {
     return read()
@@ -24,11 +34,15 @@ export function ofDataTypes<Result>(read: () => Result): Result | undefined {
 }
 
 /**
- * The first write of a key has nothing of others, and is never rebased. So a large import stores no
- * own changes.
+ * True if the writer has seen no earlier write of the key. Such a write contains no edits of
+ * others, and is never rebased. So it needs no own change, and a large import stores none.
  */
 const isFirstWrite = ({ seen }: Write): boolean => seen.context.vector.size === 0
 
+/**
+ * Returns the difference between the write and the values that it was made to (`write.base`).
+ * Returns `undefined` for a first write, a delete, and a write without a base or a data type.
+ */
 export function ownChangeOf(peerId: PeerId, write: Write): OwnChange | undefined {
   return write.base && !isFirstWrite(write) ? changeFrom(write.base, peerId, write) : undefined
 }
@@ -53,7 +67,10 @@ function changeFrom(
   })
 }
 
-/** `later` takes the place of `earlier`, and answers for both changes from now on. */
+/**
+ * Call when `later` replaces `earlier` in the outbox. Adds the own change of `earlier` to that of
+ * `later`, so that a rebase of `later` applies both edits.
+ */
 export function passOnChange(peerId: PeerId, earlier: OutboxEntry, later: OutboxEntry): void {
   if (later.change === undefined || later.change.isCreation) return
   const change =
@@ -61,6 +78,7 @@ export function passOnChange(peerId: PeerId, earlier: OutboxEntry, later: Outbox
   const isUnsent = earlier.receipt === undefined
   if (change?.version === later.change.version)
     later.change = squashed(change, later.change, isUnsent ? Infinity : retainedChangeLeavesMax)
-  // Without an own change, `later` is never rebased. A rebase would silently drop the earlier edit.
+  // The two changes cannot be squashed, and a rebase with only the later one would silently drop
+  // the unsent edit. So `later` loses its own change, and is then never rebased.
   else if (isUnsent) later.change = undefined
 }

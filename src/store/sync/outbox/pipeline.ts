@@ -1,12 +1,16 @@
 /**
- * Request pipelining: sends the writes of higher ranks (`send-order.ts`) without waiting for the
- * answers to lower ones. They all go to one coordinator, which begins each write when those before
- * it are acknowledged (`dynamo/protocol/requests/put-sequencer.ts`). So a backlog keeps its order
- * without a round trip for each rank. Where no such coordinator is found, each rank waits for the
- * one before it.
+ * Request pipelining for the outbox, so that a backlog of writes keeps its order without a round
+ * trip for each write. `sender.ts` asks this class whether an entry may be sent early.
  *
- * A *rank* is a sequence number that several outbox entries may share. A *flight* is one write in
- * the pipeline, and names the flights that the coordinator must finish first.
+ * Say that Ada, offline, awaits 100 writes one after the other. They must arrive in that order, so
+ * each gets a higher *rank* than the one before (`send-order.ts`). A rank is a sequence number that
+ * several entries may share. Without a pipeline, each rank waits for the acknowledgements of the
+ * rank before it, which makes 100 round trips.
+ *
+ * With the pipeline, the writes leave without waiting, and all go to one coordinator. Each write
+ * that is under way, a *flight*, names the flights that must be acknowledged before it, and the
+ * coordinator holds it back until they are (`dynamo/protocol/requests/put-sequencer.ts`). Where no
+ * such coordinator is found, each rank waits for the one before it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -38,8 +42,9 @@ export class Pipeline {
   readonly #order: SendOrder
   readonly #flights = new Set<Flight>()
   /**
-   * The most flights at a time. It halves with each failure, since all that is behind the failed
-   * write was sent in vain.
+   * The most flights that may be under way at a time, like a congestion window. It grows by one
+   * with each acknowledgement. It halves when a write fails, since all flights behind that write
+   * were sent in vain.
    */
   #windowSize = outboxInFlightMax
   /** True from a failure until all flights have ended. */
@@ -58,8 +63,8 @@ export class Pipeline {
   }
 
   /**
-   * Puts an entry into the pipeline. Returns `undefined` if it cannot go this way, or no other
-   * entry would gain by it.
+   * Puts an entry into the pipeline, and returns its flight. Returns `undefined` if the pipeline
+   * cannot take the entry now, or is of no use because all waiting entries have the same rank.
    */
   join(entry: OutboxEntry): Flight | undefined {
     if (this.#isBroken || !this.#order.hasSeveralRanks) return undefined
@@ -88,7 +93,9 @@ export class Pipeline {
     return flight
   }
 
-  /** To be called before the entry is acknowledged or fails. */
+  /**
+   * Ends a flight. The sender must call this before it marks the entry as acknowledged or failed.
+   */
   ended(flight: Flight, isAcknowledged: boolean): void {
     if (!this.#flights.delete(flight)) return
     flight.left.resolve()
@@ -103,7 +110,9 @@ export class Pipeline {
     if (this.#flights.size === 0) this.#isBroken = false
   }
 
-  /** Returns the peer that can coordinate the most of the waiting lists. */
+  /**
+   * Chooses the peer among `coordinators` that can also coordinate most of the other waiting keys.
+   */
   #bestCoordinator(coordinators: readonly PeerId[]): PeerId | undefined {
     const others = this.#order
       .someKeys()
@@ -113,7 +122,8 @@ export class Pipeline {
   }
 
   /**
-   * The numbers begin at random, because a coordinator may still remember those of the last run.
+   * Returns the `turn` of a new flight. The numbers begin at random, because a coordinator may
+   * still remember those that this device used before a restart.
    */
   #nextSequenceNumber(): string {
     this.#lastSequenceNumber ??= Number.parseInt(toHex(this.#dependencies.random.bytes(6)), 16)

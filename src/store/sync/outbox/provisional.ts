@@ -1,11 +1,15 @@
 /**
- * Provisional dots, which are placeholders for the dots of writes that no owner has yet. Only a
- * coordinator mints real dots, but the local view shows such a write as a sibling, and a sibling
- * needs one.
+ * Provisional dots: local placeholders for the dots of writes that are still in the outbox. A *dot*
+ * is a write's event in the key's version vector, and only a coordinator mints a real one. But a
+ * read on this device shows an unsent write as a sibling, and every sibling needs a dot.
  *
- * A provisional dot follows from the write's request id, and belongs to the replica 0, which no
- * peer is. It travels in the contexts that callers get. When one of them comes back, the outbox
- * takes these dots out, and names the writes by their request ids instead.
+ * A provisional dot is computed from the write's request id. It belongs to the replica 0, which is
+ * no peer, so it is easy to recognise.
+ *
+ * Say that Ada writes "milk" offline, and reads the key. The context that she gets has the
+ * provisional dot of "milk". She passes that context to her put of "tea". The key's owners would
+ * not understand the dot, so the outbox takes it out, and names "milk" by its request id instead
+ * (`entry-maker.ts`). The code calls a write that is named in this way *undotted*.
  */
 import { fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
@@ -34,12 +38,14 @@ export function hasProvisionalDots({ vector }: CausalContext): boolean {
   return first !== undefined && isProvisional({ actor: first })
 }
 
-/** True for the name of a write that had no real dot when it was seen. */
+/** True if a reference to a superseded write was made while that write had no real dot. */
 export function isUndotted(write: SupersededWrite): boolean {
   return isProvisional(write.dot) && !isBeginning(write)
 }
 
-/** What a caller has seen, less all provisional dots. It is `seen` itself if there are none. */
+/**
+ * Returns what a caller has seen, without provisional dots. That is the same object if it has none.
+ */
 export function withoutProvisional(seen: Seen): Seen {
   const { context, writes } = seen
   if (!hasProvisionalDots(context) && !writes.some(isUndotted)) return seen

@@ -1,4 +1,11 @@
-/** Builds the live value of `peer.refused()` from updates, which may come from another tab. */
+/**
+ * Builds the observable that `peer.refused()` returns: the list of writes that the app had been
+ * told were saved, and that the owners of their keys have refused since.
+ *
+ * The outbox has that list (`refusals.ts`), but it may run in another tab. So it sends plain data:
+ * first all refusals, and then each change. This file runs in the calling tab. It keeps a copy of
+ * the list, and gives each item an error object and the methods `retry` and `discard`.
+ */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { RefusedWrite } from '../../api/sync.ts'
 import { live, type Live } from '../../support/live.ts'
@@ -38,7 +45,7 @@ export function refusedWrites({ follow, decide }: RefusalCalls): Live<readonly R
     writes = now
     show?.(now)
   }
-  // It ends only with the peer, and then the last list stays.
+  // `follow` ends only when the peer stops. The observable then keeps its last list.
   follow(onUpdate).catch(() => undefined)
   const { subscribe } = live(writes, (set, signal) => {
     show = set

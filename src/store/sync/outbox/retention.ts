@@ -1,13 +1,16 @@
 /**
- * The retention policy for delivered writes: how long they stay in the outbox, and how many. A
- * device retains them so that it can send them again if the owners lose them.
+ * The retention policy of the outbox: how long it keeps writes after their acknowledgement, and how
+ * many. A device keeps them so that it can send them again if the key's owners lose them
+ * (`delivered-writes.ts`, `restore-check.ts`).
  *
- * An old write is not safe to show or resend. Somebody may have deleted it, and the owners may have
- * garbage-collected (*reaped*) the tombstone, so the value would be resurrected.
+ * An old write is not safe to show or to resend. Say that Ada writes "milk", and closes her laptop.
+ * Ben deletes it. After the *grace period* the owners garbage-collect (*reap*) his tombstone. When
+ * Ada returns, the owners have no trace of "milk", just as if they had lost it, and a resend would
+ * undo Ben's delete. So the functions here judge a write by its age.
  *
- * A delivered write has a *receipt* with the times of its acknowledgement. A *retained* write is
- * kept on the disk, and any other only briefly in memory. The owners reap a tombstone after the
- * *grace period*. `protocol.absences` counts how often this peer was away for about that long.
+ * That age comes from the write's *receipt*, which has the times of its acknowledgement. A
+ * *retained* write is kept on the disk, and any other only briefly in memory. `protocol.absences`
+ * counts how often this peer was away for about a grace period.
  */
 import {
   retainedWriteBytesMax,
@@ -44,9 +47,11 @@ export function stampReceipt({ clock, protocol }: Dependencies, receipt: Receipt
 }
 
 /**
- * True for a delivered write that may have been deleted and reaped since. For half a grace period
- * that cannot have happened. The wall clock may be set, and cluster time stands still on a device
- * that is away, so both must agree that the write is young.
+ * True if a delivered write is old enough that somebody may have deleted it, and the owners may
+ * have reaped the tombstone. A write counts as safe from that for half a grace period.
+ *
+ * A retained write is timed by two clocks, and is young only if both say so. Either alone can err:
+ * the user may set the wall clock, and cluster time stands still on a device that is away.
  */
 export function mayHaveBeenReaped(
   { clock, protocol }: Dependencies,
@@ -63,8 +68,9 @@ export function mayHaveBeenReaped(
 }
 
 /**
- * True for a retained write that stays when it is too old to show. Last night's backup may be a day
- * old, and a server tells its clients which of their writes a restore may have lost.
+ * True for a retained write that a client keeps even when it is too old to show. The server may be
+ * restored from a backup that is a day old. It then tells its clients the age of that backup, and
+ * they resend the writes that it lacks (`restore-check.ts`).
  */
 export function isRetainedForRestore(
   { protocol }: Dependencies,
@@ -86,8 +92,9 @@ export function isOutlived(dependencies: Dependencies, entry: OutboxEntry): bool
 }
 
 /**
- * True for a write that is too young to have been deleted and reaped. One with a caller's id may
- * repeat a write of any age.
+ * True for a write that was made so recently that it cannot have been deleted and reaped. That is
+ * never sure if the caller has chosen the request id, because the call may then be a retry of a
+ * write of any age.
  */
 export function isTooYoungToBeReaped(
   { clock }: Dependencies,

@@ -1,7 +1,11 @@
 /**
- * `peer.sent()`: waits until the writes that are in the outbox now have been sent, either
- * themselves or coalesced into later writes. A full replica delivers to its own disk, so its
- * writes must then still reach a server (`../local/holders.ts`).
+ * Implements `peer.sent()` for `peer/service/service.ts`. It waits until the writes that are in the
+ * outbox at the time of the call have been sent. If a later write replaces one of them in the
+ * outbox, the wait is for that later write.
+ *
+ * Leaving the outbox is not always enough. A peer with a full replica acknowledges its own writes
+ * as soon as they are on its own disk. So a second phase waits until those writes have reached a
+ * server (`../local/holders.ts`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -14,14 +18,18 @@ import type { SyncStates } from './sync-state.ts'
 import { checkOfSent } from './unsent-entries.ts'
 
 /**
- * The outbox notifies only when it is empty. While a user types or a write is held, it is polled.
+ * How often the wait checks again. A notification comes only when the outbox is empty, and it may
+ * not get empty while a user types, or while a write that only devices have waits for a server.
  */
 const pollEveryMs = 250
 /**
- * Breaks a deadlock. A *part* is a component with unsent work of its own, such as the file uploads,
- * and a *dependent write* is not sent before that work (`dependent-writes.ts`). If the part itself
- * calls `peer.sent()`, it waits for the write, and the write waits for it. So a connected device
- * waits only this long for such writes.
+ * A timeout that breaks a deadlock. A *part* is a component with unsent work of its own, such as
+ * the file uploads. A *dependent write*, such as an action, is not sent before that work is done
+ * (`dependent-writes.ts`).
+ *
+ * Say that Ada attaches a file and then runs an action, and the part calls `peer.sent()` in the
+ * course of its work. The part now waits for the action, and the action waits for the part. So when
+ * only such writes are left, a connected device waits this long for them, and no longer.
  */
 const ownPartMsMax = 5000
 
@@ -71,7 +79,7 @@ export async function untilSent(
         throw new StoreError('ERR_ABORTED', 'The signal has ended the wait. The writes go on.', {
           cause: signal.reason
         })
-      // After a lost storage, the next run has the writes that are left.
+      // The peer has lost its storage and has restarted. Its new outbox has the remaining writes.
       if (peer.outbox !== outbox) return await untilSent(peer, except, mustBeShared, signal)
       if (!connectivity.isReaching || !areOthersSent()) onlyPartsLeftSinceMs = clock.monotonicMs()
       if (areSent() || clock.monotonicMs() - onlyPartsLeftSinceMs >= ownPartMsMax)

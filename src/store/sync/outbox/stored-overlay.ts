@@ -1,4 +1,11 @@
-/** A read-only view of the stored outbox, for a page that reads before any tab runs the peer. */
+/**
+ * Reads the *outbox*, the device's queue of unsent writes, straight from the database, for callers
+ * that have no running peer. Nothing here writes.
+ *
+ * Say that Ada edits a task offline, and reloads. Her page draws from the database before the peer
+ * has started (`peer/tabs/early-reads.ts`). The cached copy of the task lacks her edit, so the page
+ * needs the *overlay*: her own writes, which are shown on top of the cached copies.
+ */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { OwnWrites } from '../local/overlay.ts'
@@ -7,8 +14,10 @@ import type { RefusalReason } from './entry-state.ts'
 import { decodeEntry } from './entry-row.ts'
 
 /**
- * Delivered writes are shown too, because a page may end before it has stored their cached copies.
- * One from more than half a grace period ago may have been deleted and reaped, and is not shown.
+ * Loads the overlay. It includes acknowledged writes, because a page may have ended before it
+ * stored them in the cache. But it hides one that was acknowledged half of `tombstoneGraceMs` ago
+ * or earlier. Somebody may have deleted that value, and the tombstone may have been
+ * garbage-collected.
  */
 export async function storedOverlay(
   rows: Pick<Storage, 'scan'>,

@@ -1,6 +1,13 @@
 /**
- * The names of the scopes of `sync()`, which the running peer and the following tabs share. A scope
- * is one key, one list, or the whole peer.
+ * Names the scopes of `peer.sync()`, which tells an app whether its writes are saved. A *scope* is
+ * what the app asks about: one key, one list, or the whole peer.
+ *
+ * A write counts in every scope that contains it. While Ada's write of `['tasks', 'milk']` is being
+ * saved, that key, the list `tasks` and the whole peer are all `'saving'`.
+ *
+ * The tab that runs the peer computes the states (`sync-state.ts`), and sends them to the other
+ * tabs (`peer/tabs/followed-sync.ts`). Both sides identify a scope by the strings made here: `*`
+ * for the whole peer, `*` and the list's prefix for a list, and `=` and the key for a key.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
@@ -11,13 +18,13 @@ import type { CheckedScope } from '../../engine/input/call-input.ts'
 export const wholePeer = '*'
 
 /**
- * What has changed among the states of all scopes. The first update names every scope whose state
- * is not `rest`.
+ * A message with the scopes whose state has changed. Most scopes have the same state, which is sent
+ * once, as `rest`. The first update names every scope whose state differs from it.
  */
 export interface SyncUpdate {
   /** The state of every scope that has none of its own. */
   readonly rest: SyncState
-  /** By the name of their scope. One without a state has `rest` from now on. */
+  /** Pairs of a scope's name and its new state. `undefined` means that it has `rest` again. */
   readonly states: readonly (readonly [name: string, state: SyncState | undefined])[]
 }
 
@@ -49,8 +56,8 @@ function listScope(list: Uint8Array): string {
 }
 
 /**
- * The pseudo-scope that is `'saving'` while the list with this name is being cleared, and so stands
- * for all of its keys.
+ * Returns the name of a pseudo-scope that is `'saving'` while the scope `name` is being cleared. A
+ * clear affects every key of a list, and this one name saves naming them all.
  */
 export function clearOf(name: string): string {
   return `!${name}`

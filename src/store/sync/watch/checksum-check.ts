@@ -1,6 +1,11 @@
 /**
- * Compares the checksum of a followed list with its owner's. A difference may pass with the next
- * page, so only a difference that lasts makes the feed send the whole list again.
+ * Detects that a watched list has drifted from the list at its owner, the peer whose change feed
+ * the watch follows. A page of that feed can carry the owner's checksum of the list, and
+ * `list-follower.ts` has this class compare it with the checksum of the local items.
+ *
+ * One difference proves nothing, because the next page may bring the missing change. So a
+ * difference only starts a timer, and an agreement cancels it. If the timer fires, the follower
+ * does a *reset*: it has the feed send the whole list again.
  *
  * Invariant: a reset is scheduled only while the last comparison has found a difference.
  */
@@ -31,7 +36,7 @@ export class ChecksumCheck {
     this.#dependencies = dependencies
   }
 
-  /** Also true if either checksum is unknown. */
+  /** True if the two checksums are equal, or if either is unknown. */
   agree(): boolean {
     if (this.ownersChecksum === undefined) return true
     const local = this.#dependencies.localChecksum()
