@@ -1,7 +1,13 @@
 /**
  * Chooses a *ticket*, the signed access token of a peer, when the tabs that share the peer offer
- * different ones. A ticket names no user. So only its permissions (*grants*) can tell a tab without
- * a login, or the tab of another user, from one more tab of the same user.
+ * different ones. `ticket-holder.ts` calls it.
+ *
+ * The peer must not slip into another user's identity, but a ticket names no user. So this file
+ * compares the tickets' permissions (*grants*). Say that the peer holds Ada's ticket, with a grant
+ * for `user:ada`. Her second tab offers a ticket with the same grants, which is safe to take. Ben's
+ * tab offers one with `user:ben` in place of `user:ada`. It has both lost and gained a grant, so it
+ * counts as another user's. A tab without a login offers one that has only lost grants, which is a
+ * last resort (`peer/tabs/README.md`, "Tabs with different logins").
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
@@ -53,8 +59,9 @@ export function rightsLost(
 }
 
 /**
- * The choice when no tab has given a valid ticket with all rights of the `held` one. `preferred` is
- * the ticket of the tab whose login the peer goes by, and `others` are those of the other tabs.
+ * Chooses a fallback when no tab has given a valid ticket with all rights of the `held` one.
+ * `preferred` is the ticket from the tab whose login the peer uses, and `others` are from the other
+ * tabs. Returns `undefined` if none should be taken.
  */
 export function nextBest<Ticket extends Candidate>(
   held: Candidate | undefined,
@@ -65,8 +72,8 @@ export function nextBest<Ticket extends Candidate>(
   if (preferred === undefined && held?.isValid === true) return undefined
   const countLost = ({ terms }: Ticket): number => rightsLost(held?.terms, terms)
   // A ticket counts as the same user's if its rights include those of the held one, or the other
-  // way round. One that has `user:ben` in place of `user:ada` would send her unsent writes in his
-  // name.
+  // way round. Ben's ticket, with `user:ben` in place of `user:ada`, is left out. The peer would
+  // otherwise send Ada's unsent writes in his name.
   const ofSameUser = others.filter(
     other => countLost(other) === 0 || rightsLost(other.terms, held?.terms) === 0
   )

@@ -1,14 +1,19 @@
 /**
- * The peer ids that a storage has given up, because a copy of it was using them. By these, a tab
- * tells its own peer under a new id from the peer of the next user.
+ * Stores the peer ids that this storage had earlier. A peer takes a new id when it finds that a
+ * copy of its storage is running under the same one (`peer/service/new-identity.ts`).
+ *
+ * The other tabs of the page then see the peer's id change, which can mean two things. Either Ada's
+ * peer has only taken a new id, and her tabs should go on. Or Ada has signed out and the peer is
+ * now Ben's, and her tabs must stop. A tab tells these apart by looking for the id that it knew in
+ * this list.
  */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 
 /**
- * So many ids are remembered. A tab that sleeps through more changes of the id takes the peer for
- * another user's, and stops as it does after `forget`.
+ * How many ids are remembered. If a tab sleeps through more changes of the id than this, it takes
+ * the peer for another user's, and stops as it does after `forget`.
  */
 const formerIdsMax = 8
 

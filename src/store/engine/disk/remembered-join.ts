@@ -1,8 +1,10 @@
 /**
- * Stores the addresses by which a page last joined its cluster, for a start without the option
- * `join`. Nobody can dial a page, so it must find the cluster itself. The stored member records are
- * not enough: a page dials private addresses only if `join` led to such a network, and a server may
- * be behind a proxy or have a new identity.
+ * Stores the addresses by which a page last joined its cluster, so that a later start works without
+ * the option `join`. Nobody can dial a page, so the page must always find the cluster itself.
+ *
+ * The storage also has a record of each member, with its addresses, but those are not enough. A
+ * server may be behind a proxy, or have a new identity. And a page dials a private address only if
+ * its `join` addresses led to such a network.
  */
 import { decodeUtf8, encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
@@ -11,14 +13,14 @@ import type { CheckedPeerOptions } from '../input/options.ts'
 
 export const joinKey: Uint8Array = metaKey('join')
 
-/** True for a peer that listens through relays, as a page does. */
+/** True for a peer that listens through relays, as a page does. Only such a peer needs the row. */
 export function remembersJoin({ listen }: Pick<CheckedPeerOptions, 'listen'>): boolean {
   return listen.includes('/p2p-circuit')
 }
 
 /**
- * Stores and returns `given`; if that is empty, returns what was stored. Never rejects: a peer also
- * works without this row.
+ * Returns the addresses to join by. If `given` has any, it stores and returns those. Otherwise it
+ * returns the stored ones. It never rejects, because a peer also works without this row.
  */
 export async function rememberedJoin(
   storage: Storage,

@@ -1,7 +1,13 @@
 /**
- * Write priorities on a full disk. A storage keeps some space in *reserve*, because even a delete
- * must first write a tombstone. This file decides which fraction, or *share*, of the reserve a
- * batch of the replica may use. An ordinary put gets none, unless the app's policy gives it one.
+ * Decides which writes of the replica still succeed on a full disk.
+ *
+ * A user frees space by deleting, but a delete must first write a tombstone. So a storage holds
+ * some space back, its *reserve*, and each batch may fill that reserve only up to a fraction, its
+ * *share* (`reserve-share.ts`). This file chooses the share from the rows in the batch.
+ *
+ * Say that the disk is full. Ada's put of a photo has the share 0, and fails, unless the app's
+ * policy gives it more. Ben's delete has 7/8, and succeeds. The last eighth is left for the peer's
+ * own metadata.
  */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
@@ -12,9 +18,9 @@ type Batch = readonly StorageOperation[]
 type Put = Extract<StorageOperation, { type: 'put' }>
 
 const shares = {
-  /** The tombstone of a small value is larger than that value. */
+  /** A delete may need space: the tombstone of a small value is larger than that value. */
   delete: 7 / 8,
-  /** Rows that are no values, such as the one which says that tickets have ended. */
+  /** A batch without records or values, such as the row which says that tickets have ended. */
   metadata: 1
 }
 
@@ -23,7 +29,8 @@ export function withReserve(batch: Batch, policy: ReplicaPolicy): Batch {
 }
 
 function shareOf(batch: Batch, policy: ReplicaPolicy): number {
-  // The write's own record comes last. Those before it only share its commit, as its history does.
+  // The record that the batch is about comes last. Earlier records, such as its history, only share
+  // its commit.
   const record = putsOf(batch, prefixes.row).at(-1)
   if (record === undefined && putsOf(batch, prefixes.value).length === 0) return shares.metadata
   const isDelete = putsOf(batch, prefixes.tombstone).length > 0

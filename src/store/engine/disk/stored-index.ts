@@ -1,6 +1,12 @@
 /**
- * Builds the key index, one small row per key, for a storage that is new or lost data. It takes one
- * pass over the replica rows, which a crash may interrupt.
+ * Makes sure, when a storage is opened (`storage-state.ts`), that its key index is complete. The
+ * index has one small row for each *replica row*, which is the stored record of a key. It is
+ * derived data, so this file rebuilds it by one pass over the replica rows if the storage is new or
+ * has lost data.
+ *
+ * A crash may interrupt that pass. So a marker row says that the index is complete: it is deleted
+ * first and written last, and a start that does not find it begins again. This file also loads the
+ * stored Merkle hashes, which have a marker of their own.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { scanPageRows } from '../../../dynamo/core/limits.ts'
@@ -12,8 +18,9 @@ import { intactRows, readOrDamaged } from './intact-rows.ts'
 import type { derivedRowsOf } from './derived-rows.ts'
 
 /**
- * Marks the index as invalid. Must be in the same batch that records the data loss, because a crash
- * may follow.
+ * Deletes the markers of the index and of the Merkle hashes. Put these operations into the batch
+ * that records a loss of data. In a later batch, a crash in between would leave a stale index that
+ * counts as complete.
  */
 export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey].map(key => ({
   type: 'delete',

@@ -1,16 +1,16 @@
 /**
- * Which peers count for a default quorum.
+ * Decides which peers count when a read or a write uses the default quorum. R and W are lowered to
+ * that number, so that a call does not wait for peers that cannot be expected to answer. Callers
+ * ask through `protocol.ts`. A *durable* peer is a server. There are four rules.
  *
- * A closed tab keeps its place in the ring for minutes, and nobody knows whether it comes back. The
- * writes it acknowledged are also on a durable peer, unless none was reachable then. So absent tabs
- * do not count while a durable peer is reachable: one server serves its visitors, however many have
- * come and gone.
- *
- * Of only two servers, one serves devices alone while the other is known to be gone. No peer could
- * stand in, so waiting would gain nothing.
- *
- * For a full replica, only the members that are online count. A server in island mode counts alone,
- * for itself and for its clients.
+ * 1. Absent tabs do not count while a server is reachable. Say that Ada and Ben close their tabs,
+ *    which keep their places in the ring for minutes. Cy's write must not fail for lack of their
+ *    answers. The writes that they acknowledged are also on a server, unless none was reachable
+ *    then. So one server serves its visitors, however many have come and gone.
+ * 2. If the cluster has only two servers, and one is known to be gone, the other serves devices
+ *    alone. No peer could stand in for the missing one, so waiting would gain nothing.
+ * 3. For a *full replica*, a member that stores every key, only the members that are online count.
+ * 4. A server in *island mode* counts alone, for itself and for its clients.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
@@ -19,7 +19,7 @@ import {
   type Routing
 } from '../../../dynamo/protocol/partition/routing.ts'
 
-/** Filters `all` to those that count for a default quorum. */
+/** Returns the peers among `all` that count for a default quorum, by the rules 1 and 3. */
 export function countedOf(routing: Routing, all: readonly PeerId[]): readonly PeerId[] {
   // For a full replica, this leaves only the members that are online.
   const peers = expectedAmong(routing, all)
@@ -35,9 +35,8 @@ interface Counting extends Routing {
 }
 
 /**
- * Like {@link countedOf}, but also applies the rules for an island and for one of two servers. The
- * second rule is not for a server's own calls, because a server was promised two disks for its
- * writes.
+ * Like {@link countedOf}, but also applies the rules 2 and 4. Rule 2 does not apply to a server's
+ * own calls, because a server was promised two disks for its writes.
  */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
   for (const island of routing.islands.servers)
@@ -55,7 +54,8 @@ function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly P
 }
 
 /**
- * The counted owners of a key, from whichever ring has fewer: the quorum must be met in both rings.
+ * Returns the owners of a key that count. While the members change there are two rings, the one
+ * that serves and the next. A quorum must be met in both, so this takes the smaller set.
  */
 export function countedOwners(routing: Counting, key: Uint8Array): readonly PeerId[] {
   const { serving, next } = routing.rings()
@@ -65,7 +65,10 @@ export function countedOwners(routing: Counting, key: Uint8Array): readonly Peer
   return before.length < counted.length ? before : counted
 }
 
-/** W for a put: with sloppy quorums any member may take the place of an owner. */
+/**
+ * Returns W for a put. It is lowered only if the whole ring has too few members that count, because
+ * with a sloppy quorum any member may take the place of an owner.
+ */
 export function writeQuorum(routing: Counting, key: Uint8Array, w: number): number {
   if (countedOwners(routing, key).length >= w) return w
   const members = routing.ring().members.map(({ peerId }) => peerId)

@@ -1,8 +1,16 @@
 /**
- * A sanity check of the wall clock, before expired values are deleted. The only server of a cluster
- * has nobody to ask for the time. After a start it waits ten minutes for a wrong date to be
- * corrected, and a job that runs for seconds would never delete what has expired. So such a server
- * also compares its clock with that of an earlier start.
+ * A sanity check of the wall clock, which `expiry.ts` makes before it deletes expired values. A
+ * server whose date is a year ahead would otherwise delete values that are still valid.
+ *
+ * The only server of a cluster has no peer to compare its clock with. So after a start it waits ten
+ * minutes, in which a wrong date can be corrected. But a job that runs for a few seconds each night
+ * would then never delete anything. So such a server also stores the time of its start, and
+ * compares the next start with it:
+ *
+ * - One day has passed. That is plausible, and all that has expired by now may be deleted.
+ * - A year has passed. The clock may be wrong, so only what had expired at the earlier start may
+ *   go.
+ * - The clock went back, or less than `clockDistrustMs` has passed. That confirms nothing.
  */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import {
@@ -14,7 +22,7 @@ import { clockDistrustMs } from '../../../dynamo/protocol/membership/server-cloc
 
 const startKey = metaKey('expiry-start')
 
-/** A clock that has gone on by no more than this is taken to be right. */
+/** If no more than this has passed between two starts, the clock is taken to be right. */
 export const plausibleStepMs: number = 2 * 86_400_000
 
 /**
@@ -28,7 +36,8 @@ export async function confirmedByEarlierStart(storage: Storage, startMs: number)
     .catch(() => undefined)
   // The time since the earlier start. It is negative if there was none, or the clock went back.
   const stepMs = startMs - (earlierMs ?? Infinity)
-  // A server with a wrong date may start again and again before somebody corrects it.
+  // A quick restart confirms nothing: a server with a wrong date may start again and again before
+  // somebody corrects it.
   if (stepMs >= 0 && stepMs < clockDistrustMs) return 0
   await storage
     .write([{ type: 'put', key: startKey, value: encodeNumber(Math.floor(startMs)) }])

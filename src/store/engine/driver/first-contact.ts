@@ -1,6 +1,13 @@
 /**
- * How long a starting peer waits for the members that its first read needs. Each wait is bounded,
- * and ends early if all peers have refused this one.
+ * The waits of a starting peer, so that the app's first read does not fail or come back empty
+ * merely because the peer has not met its cluster yet. `peer/service/start.ts` chooses among them:
+ *
+ * - `firstReadable`: a new peer waits until it reaches enough owners for a read.
+ * - `firstCaughtUp`: a new and empty peer waits until others have sent it their copies.
+ * - `firstMet`: a peer that was the only member waits to hear whether others have joined.
+ *
+ * Each wait has a timeout, after which it resolves all the same. It ends early if all peers have
+ * refused to admit this one.
  */
 import { otherMembers, waits } from '../../../dynamo/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
@@ -47,7 +54,8 @@ export async function firstCaughtUp(run: Dependencies): Promise<void> {
   let wake = (): void => undefined
   const stepped = (): void => (mayGetCopies(run) ? undefined : wake())
   driver.onStepped.add(stepped)
-  // The last copies end the wait at once. The timer is for failed dials, which are no steps.
+  // `stepped` runs after each step of the protocol, so the last copies end the wait at once. A
+  // failed dial causes no such step, so the loop also polls.
   while (!isOver() && mayGetCopies(run)) await within(clock, diallingMs.poll, done => (wake = done))
   driver.onStepped.delete(stepped)
 }
@@ -79,6 +87,7 @@ export async function firstMet(run: Dependencies): Promise<void> {
   )
 }
 
+/** Waits until `isReady` is true, all peers have refused this one, or the time is up. */
 async function until(run: Dependencies, isReady: () => boolean, timeoutMs: number): Promise<void> {
   const { clock, events, connectivity } = run
   const isDecided = (): boolean => connectivity.isRefusedByAll || isReady()

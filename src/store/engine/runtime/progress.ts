@@ -1,5 +1,12 @@
 /**
- * Idle timeouts, which count from the last progress, so that a slow phone is not taken for dead.
+ * Helpers for idle timeouts, which count from the last sign of progress, and not from the start of
+ * the work.
+ *
+ * A fixed timeout cannot tell slow from dead. Ada's old phone may need a minute to start a large
+ * store, and must not be given up while it advances. Ben's tab hangs, and should be given up after
+ * a few seconds. So a wait goes on for as long as the work reports progress (`whileAdvancing`).
+ * `observedClock` gets such reports from work that makes none itself, and `commitAllowanceMs`
+ * covers a disk's commit, which reports nothing.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { atMost } from '../../support/wait.ts'
@@ -7,7 +14,10 @@ import { atMost } from '../../support/wait.ts'
 /** What an old phone's disk may take for each row of a commit, and for each MiB. */
 const diskMs = { row: 5, mebibyte: 500 } as const
 
-/** A disk tells nothing while it commits. So a large commit gets this much more time than one write. */
+/**
+ * The extra time that a commit of this size gets, beyond that of a single write. A disk reports no
+ * progress while it commits, so a large commit would otherwise look like a hang.
+ */
 export function commitAllowanceMs(rows: number, bytes = 0): number {
   return Math.max(rows - 1, 0) * diskMs.row + Math.floor(bytes / 2 ** 20) * diskMs.mebibyte
 }

@@ -1,9 +1,14 @@
 /**
- * An *entry* of a mailbox is all that a member knows of one key: its record, merged with its
- * *graves*, which are what remains of garbage-collected tombstones. So a tombstone and its grave
- * are the same entry, and members that collect garbage at different times upload nothing for that.
- * A grave does not know its key, so an entry is named by its *place*, the key's position on the
- * ring.
+ * An *entry* is the unit of data in a *mailbox*, the encrypted log of a group's data at a relay. It
+ * has all that a member knows of one key: the key's record, merged with its *graves*. A grave is
+ * the small record that remains of a tombstone after garbage collection.
+ *
+ * Merging the two saves uploads. Say that a key was deleted, and Ada has collected its tombstone
+ * while Ben still has it. Her grave and his tombstone give the same entry, so neither finds a
+ * difference from the mailbox, and neither uploads anything.
+ *
+ * A grave does not know its key, only the key's position on the ring. So that position, the
+ * *place*, is what identifies an entry.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { position } from '../../../dynamo/core/ring/position.ts'
@@ -13,12 +18,12 @@ import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import { decodeEntryFields, entryCodec } from './entry-fields.ts'
 
 export interface Entry {
-  /** The ring position, as a map key. */
+  /** The key's position on the ring, as a string (`toMapKey`). */
   readonly place: string
   /** `undefined` where only graves are left. */
   readonly key: Uint8Array | undefined
   readonly record: WholeRecord
-  /** The record's hash, as a map key. */
+  /** The record's hash, as a string (`toMapKey`). */
   readonly hash: string
   readonly encoded: Uint8Array
 }
@@ -41,6 +46,6 @@ export function decodeEntry(encoded: Uint8Array): Entry | undefined {
   const fields = decodeEntryFields(encoded)
   if (fields === undefined) return undefined
   const place = fields.key === undefined ? fields.place : position(fields.key)
-  // A view would keep the whole segment in memory.
+  // The key is copied, because a view of the bytes would keep the whole segment in memory.
   return entryOf(place, fields.key?.slice(), fields.record, encoded)
 }

@@ -1,6 +1,10 @@
 /**
- * A *checkpoint* is the stored row that says how much of a mailbox this device has merged into its
- * replica. It holds a *listing*: the names of the mailbox's files (*segments*) at that time.
+ * The format of a *checkpoint*: the stored row that says how much of a mailbox this device has
+ * merged into its replica. With it, the next visit downloads only what is new. `known-mailbox.ts`
+ * keeps the row, and there is one for each relay and mailbox.
+ *
+ * A *mailbox* is an encrypted log of a group's data at a relay, and its files are *segments*. A
+ * checkpoint holds the *listing*, the names of all segments, as it was at the time of the merge.
  */
 import { mailboxSegmentsMax } from '../../../dynamo/core/limits.ts'
 import { mailboxCheckpointPrefix } from '../../../dynamo/protocol/machine/storage-layout.ts'
@@ -24,7 +28,10 @@ export const checkpointRow = rowCodec('the checkpoint of a mailbox', {
 
 export const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
 
-/** The row with this suffix after a checkpoint's name has the newest settled segment (`people/receipts.ts`). */
+/**
+ * A checkpoint's name with this suffix names a second row, which has the newest settled segment
+ * (`people/receipts.ts`).
+ */
 export const settledSuffix = '-settled'
 
 export function checkpointName(relay: string, mailboxId: string): string {

@@ -1,9 +1,14 @@
 /**
- * Chooses the segments whose live entries are appended again, so that the relay can delete them. The
- * relay cannot compact, because it cannot read.
- *
- * A mailbox is a log of immutable *segments*. An entry is *live* until a newer entry of its key
+ * The compaction policy of a *mailbox*, the encrypted log of a group's data at a relay. The log
+ * consists of immutable files, its *segments*. An entry is *live* until a newer entry of its key
  * *shadows* it, and is garbage after that (`contents.ts`).
+ *
+ * The relay cannot compact the log, because it cannot decrypt it. So the members do. Say that a
+ * segment has 100 of Ada's items, and Ben has since changed 60 of them. A member appends the other
+ * 40 again. The old segment then has no live entry, and the same append tells the relay to delete
+ * it.
+ *
+ * This file only chooses the segments to rewrite. `differences.ts` and `upload.ts` call it.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import { segmentBytesOf } from '../../../relay-formats/listing.ts'
@@ -18,9 +23,10 @@ export const segmentBytesTarget: number = 128 * 1024
 const smallSegmentsMax = 16
 
 /**
- * Chooses a large segment that is half garbage, which keeps a mailbox below twice its live entries.
- * If there is none, it chooses small segments by size tiers, so that an entry is rewritten a
- * logarithmic number of times.
+ * Returns the names of the segments to rewrite next, if any. The first choice is one large segment
+ * that is more than half garbage, which keeps a mailbox below twice the size of its live entries.
+ * Otherwise, if there are too many small segments, it merges the smallest, as in size-tiered
+ * compaction. So an entry is rewritten only a logarithmic number of times.
  */
 export function segmentsToCompact(segments: readonly SegmentUsage[]): readonly string[] {
   const isSmall = ({ bytes }: SegmentUsage): boolean => bytes < segmentBytesTarget / 2
@@ -40,8 +46,9 @@ export function segmentsToCompact(segments: readonly SegmentUsage[]): readonly s
 }
 
 /**
- * Estimates the stored bytes that rewriting each segment would free, once the pending entries have
- * shadowed theirs. The segment with most garbage comes first.
+ * Estimates how many bytes the relay would free if each segment were rewritten. An entry that one
+ * of the `pending` uploads is about to replace counts as garbage already. The segment with most
+ * garbage comes first, and those without any are left out.
  */
 export function garbageOf(
   names: readonly string[],

@@ -1,12 +1,17 @@
 /**
- * The contents of a mailbox, as an index over the lists of entries (*manifests*) of its segments. A
- * mailbox is a log-structured map whose keys are *places*, the ring positions of the store's keys.
- * The newest entry at a place is *live*, and *shadows* the older ones, which are garbage.
+ * An in-memory index of a *mailbox*, the encrypted log of a group's data at a relay. It says which
+ * file of the log (*segment*) has the newest entry of each key, and how much of each segment is
+ * garbage. It holds no values, and is built from the segments' tables of contents (`manifest.ts`).
+ *
+ * An entry is identified by its *place*, the ring position of its key. Say that Ada's segment 3 has
+ * an entry for "milk", and Ben's segment 7 has another. Ben's entry is then *live*. It *shadows*
+ * Ada's, which is garbage, and which a download skips. A segment without any live entry can be
+ * deleted.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { ListedEntry } from './manifest.ts'
 
-/** Sizes before compression. */
+/** The size of all entries of a segment, and of its live ones, before compression. */
 export interface SegmentUsage {
   readonly name: string
   readonly bytes: number
@@ -27,7 +32,7 @@ export class Contents {
     return { name, bytes: this.#bytes.get(name) ?? 0, liveBytes: this.#liveBytes.get(name) ?? 0 }
   }
 
-  /** Takes the entries of one segment. Segments may come in any order, since names sort by age. */
+  /** Adds the entries of one segment. Segments may come in any order, since names sort by age. */
   add(entries: readonly ListedEntry[]): void {
     for (const entry of entries) {
       this.#bytes.add(entry.segment, entry.bytes)

@@ -1,7 +1,10 @@
 /**
- * On a first visit, a page shows rows from the group's mailbox before the peer's code has loaded
- * (`peer/tabs/first-visit.ts`). A `Handover` passes the page's identity and its downloads on to
- * that peer.
+ * Passes a page's early work on to its peer, on the page's first visit to a group.
+ *
+ * When Ada opens an invite link, her page does not wait for the peer's code. It makes an identity,
+ * downloads the group's *mailbox* (its encrypted data at a relay), and shows the rows
+ * (`peer/tabs/first-visit.ts`). When the peer starts, it gets a `Handover`. So it keeps the id that
+ * the app may have seen, and does not download the mailbox's files (*segments*) a second time.
  */
 import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
@@ -11,18 +14,26 @@ import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import { utf8 } from '../../support/text.ts'
 
 export interface Handover {
-  /** The app may know this identity already. */
+  /**
+   * The identity that the page has made. The peer keeps it, because the app may know it already.
+   */
   readonly identity: NewIdentity
-  /** The page's requests to the first relay, by segment. The peer takes them out of the map. */
+  /**
+   * The page's downloads from the first relay, by segment name. The peer removes those that it
+   * uses.
+   */
   readonly segments: Map<string, Promise<Uint8Array | undefined>>
-  /** The listing whose rows the page shows; `undefined` if the peer's code has arrived first. */
+  /**
+   * The names of the segments that the page shows; `undefined` if the peer's code arrived first.
+   */
   readonly shownNames: readonly string[] | undefined
 }
 
 /**
- * Returns the seal (a MAC) for the contexts of the rows that a first visit shows. Every peer with a
- * mailbox accepts it. The page cannot use the cluster's own seal, which derives from an Ed25519
- * signature, because Safari's WebCrypto randomizes those.
+ * Returns the *seal* of a first visit: the key of the MAC that authenticates the contexts which the
+ * page gives to the app with its rows. Every peer with a mailbox accepts this seal too, so the app
+ * can write with such a context. The page cannot use the cluster's usual seal. That derives from an
+ * Ed25519 signature, and Safari's WebCrypto randomizes those.
  */
 export function firstVisitSeal({
   cluster,

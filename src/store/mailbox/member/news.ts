@@ -1,7 +1,15 @@
 /**
- * *News* are the appends that a relay has pushed over its WebSocket since the last *listing*, the
- * list of a mailbox's segments. They save requests, and are trusted no more than an answer:
- * `segment-reader.ts` authenticates the listing and the segments.
+ * Keeps a member's view of a mailbox current from the relay's push messages, so that
+ * `mailbox-client.ts` need not ask the relay after each change.
+ *
+ * A *mailbox* is an encrypted log of a group's data at a relay. Its files are *segments*, and the
+ * list of their names is the *listing*. When Ben appends a segment, the relay pushes the change to
+ * Ada over her WebSocket, often with the segment's bytes. This class collects those changes, the
+ * *news*, and applies them to the listing that Ada knows. If she has missed one, `takeListing`
+ * gives no result, and she has to ask for the listing.
+ *
+ * Pushed data is trusted no more than an answer of the relay: `segment-reader.ts` authenticates the
+ * listing and the segments either way.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { ListingChange } from '../../../relay-formats/frames.ts'

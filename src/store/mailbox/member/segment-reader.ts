@@ -1,7 +1,15 @@
 /**
- * Fetches, authenticates and decrypts the files (*segments*) of a mailbox. The relay is not
- * trusted. A segment's name has its hash, and the newest segment, the *head*, signs the *listing*
- * of the other names.
+ * Fetches, authenticates and decrypts the files (*segments*) of a *mailbox*, the encrypted log of a
+ * group's data at a relay. `download.ts` and `snapshot.ts` read a mailbox through this class.
+ *
+ * The relay is not trusted. It sends a *listing*, the names of all segments, and two checks tie
+ * every byte to a member's signature:
+ *
+ * 1. The newest segment, the *head*, is signed by a member, and has the digest of all other names.
+ *    So if the relay leaves an older segment of Ada's out of the listing, Ben's reader notices.
+ * 2. Each name contains its segment's hash. So the relay cannot change a segment either.
+ *
+ * These checks do not detect a relay that serves an earlier listing as a whole.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -18,7 +26,10 @@ import {
 } from '../../../relay-formats/listing.ts'
 import { conflictError } from './exchange.ts'
 
-/** Requests in flight. More would hide round trips, but on a slow link none would finish in a visit. */
+/**
+ * The limits of prefetching. More requests in flight would hide round trips, but they would share a
+ * slow link, and none of them might finish before the user leaves.
+ */
 const readAheadMax = { segments: 6, bytes: 128 * 1024 } as const
 
 export interface Segment<Entry> {
@@ -99,7 +110,10 @@ export class SegmentReader<Entry> {
   }
 }
 
-/** The bytes are authentic, so an erase would delete what a member has written. */
+/**
+ * The error for an authentic segment that this release cannot decode. Unlike `untrusted`, it does
+ * not advise `eraseMailbox()`, which would delete what a member has written.
+ */
 function unknownFormat(): StoreError {
   return new StoreError(
     'ERR_MAILBOX',

@@ -7,7 +7,10 @@ import type { GroupState } from '../../api/group.ts'
 import { untilStopped } from '../../engine/runtime/stop-reason.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 
-/** A subscriber who has not asked for the progress is not called for its changes either. */
+/**
+ * Drops the fields that report the progress of a sync. A subscriber who has not asked for the
+ * progress is then not called for its changes either.
+ */
 export function withoutProgress(state: GroupState): GroupState {
   const { firstSync: _firstSync, syncedAt: _syncedAt, ...rest } = state
   return rest
@@ -20,14 +23,17 @@ export function groupState(
   let latest: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
   let subscription: AbortSignal | undefined
   let notify: ((state: GroupState) => void) | undefined
-  /** A snapshot must stay the same object until it changes. */
+  /**
+   * Keeps the same object while the state is equal, because React compares snapshots by identity.
+   */
   const update = (state: GroupState = latest): GroupState => {
     const selected = select(state)
     if (JSON.stringify(selected) !== JSON.stringify(latest)) latest = selected
     return latest
   }
   const read = (): GroupState => update(engineLink.group())
-  // What was known of the old invite's mailbox must not pass for the state of the new one.
+  // The group is moving to a new invite link, which has a new mailbox. Reset what was known under
+  // the old link, or the app would take it for the state of the new one.
   engineLink.relinking?.listeners.add(() => {
     const mailbox = latest.mailbox && ({ mailbox: 'checking', isInMailbox: false } as const)
     if (latest.isKnown) update({ ...latest, ...mailbox, online: [], isShared: false })

@@ -1,7 +1,14 @@
 /**
- * A *subject* is what a tab can watch and keep a copy of (`mirror.ts`): a range of a list, or one
- * key. A key counts as a range with one item, so that one class serves both. An item's *name* is
- * its bytes as a text (`toMapKey`), which sorts like the bytes.
+ * Describes what a tab is watching. A *mirror* (`mirror.ts`) is a tab's in-memory copy of watched
+ * data, which the running peer keeps current with *patches*. Its *subject* says which data that is,
+ * and how to start the stream of patches.
+ *
+ * A subject is either a range of a list (`rangeSubject`) or one key (`keySubject`). A key is
+ * treated as a range with one item, so that one class of mirror serves both.
+ *
+ * A *name* is a string of bytes as a text (`toMapKey`), which sorts like the bytes. An item's name
+ * is its key without the subject's `prefix`. For the key `['tasks', 'milk']` in a range of `tasks`,
+ * that is the name of `milk`.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -28,7 +35,7 @@ export interface FirstRows {
 export interface Subject {
   /** What the keys of its items begin with, as a name. */
   readonly prefix: string
-  /** The names of its items lie from `from` up to, but without, `to`. */
+  /** The names of its items are at least `from`, and less than `to`. */
   readonly from: string
   readonly to: string
   readonly order: Order

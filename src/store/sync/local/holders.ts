@@ -1,7 +1,14 @@
 /**
- * Answers "which peers have this device's writes?" for `sync()`, `sent()`, `durable`, `group()`,
- * `export()` and `forget()`. The outbox answers for a write until it is delivered, and this does
- * from then on. `unsent.ts` chooses between `ring-holders.ts` and `group-holders.ts`.
+ * The interface that answers "which peers have this device's writes?" for `sync()`, `sent()`,
+ * `durable`, `group()`, `export()` and `forget()`. A *holder* is a peer that has a copy of a write.
+ *
+ * While a write is in the *outbox*, the device's queue of unsent writes, the outbox knows the
+ * answer. But a *delivered* write, one that the outbox is done with, is not always safe. Say that
+ * Ada's device has a full replica, and so acknowledges her writes itself. A write is then delivered
+ * as soon as it is on her own disk, and `forget()` must still know whether anybody else has it.
+ *
+ * `group-holders.ts` implements the interface for a full replica, and `ring-holders.ts` for any
+ * other peer. `unsent.ts` chooses between them.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { SyncState } from '../../api/sync.ts'
@@ -20,7 +27,7 @@ export interface Holders {
   needsOutbox(coordinator: PeerId | undefined): boolean
   /** Where the delivered writes of these keys are, in a ring that has a server. */
   stateOf(scope: KeyScope): SyncState
-  /** The keys that are known, one by one, to be on no server. */
+  /** Lists the keys that are known to be on no server, each with its `sync()` state. */
   laggingKeys(scope: KeyScope): Iterable<readonly [Uint8Array, SyncState]>
   /**
    * Returns a check to poll. It is true once a server has the writes that are delivered now, except
@@ -34,6 +41,6 @@ export interface Holders {
    * copies of `doomed` peers are about to be deleted, and make nothing safe.
    */
   keysAtRisk(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number
-  /** Called when the peer is about to leave for a `forget()`. It runs on if that is refused. */
+  /** Called when the peer is about to leave for a `forget()`, which may still be refused. */
   beforeLeaving?(): void
 }

@@ -1,8 +1,12 @@
 /**
- * Tells the offline cache which key intervals (*spans*) it has completely after a range read.
- * `entries()` reads a long list in many pages, and the whole list must count as complete
- * afterwards. So a page that is requested right after the previous one extends that page's span,
- * unless the cache has lost an item of the list meanwhile.
+ * Tells the offline cache (`cached-copies.ts`) which key intervals (*spans*) of a list it has
+ * without a gap after a range read. `local-view.ts` owns this class.
+ *
+ * Say that Ada's app reads a long list with `entries()`, which fetches the keys from a to f, then
+ * from f to p, and then the rest. Afterwards the whole list must count as complete on her device,
+ * and not only each page by itself. So a page extends the span of the page before it, under two
+ * conditions: it is requested within `nextPageWithinMs`, and the cache has lost no item of the list
+ * meanwhile. Otherwise it begins a new span.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -12,7 +16,7 @@ import { pageSpan, spanOf, type Span } from './spans.ts'
 
 /** How soon after a page the next one must be asked for. */
 const nextPageWithinMs = 2000
-/** How many reads of many pages are remembered at a time. */
+/** How many unfinished reads are remembered at a time. */
 const readsMax = 256
 
 interface PagedRead {
@@ -24,7 +28,7 @@ interface PagedRead {
 export class ReadPages {
   readonly #cache: CachedCopies
   readonly #clock: Clock
-  /** By cursor: the direction of the read, and the key at which its next page begins. */
+  /** The unfinished reads, by their direction and the key at which their next page begins. */
   readonly #reads = new RecentMap<string, PagedRead>(readsMax)
 
   constructor(cache: CachedCopies, clock: Clock) {
@@ -33,7 +37,8 @@ export class ReadPages {
   }
 
   /**
-   * Returns the function to call with the page's `next`, once owners have answered for all of it.
+   * Call before a page is read. Once the owners have answered for the whole page, call the returned
+   * function with the page's cursor `next`, and it marks the span as complete.
    */
   begin(range: CheckedRange): (next: Uint8Array | undefined) => void {
     const { list, reverse } = range

@@ -1,8 +1,14 @@
 /**
- * Tells which peers have the writes of a peer that stores some partitions, or none (`holders.ts`).
- * Its outbox calls a write delivered only once a server has it, if the ring has one. It has further
- * copies where it has coordinated a write or stood in for an owner, and its hints and transfers say
- * who lacks those.
+ * Implements `holders.ts`, "which peers have this device's writes?", for a peer that stores only
+ * some partitions of the ring, or none.
+ *
+ * For the peer's own writes the answer is simple. If the ring has a server, the outbox calls a
+ * write *delivered* only once a server has it. So every delivered write is safe.
+ *
+ * But the peer's replica can have further copies: where it has coordinated a write, or has stood in
+ * for an absent owner. Say that Ada's tab takes Ben's write while the server is down. The tab then
+ * stores a *hint*, Dynamo's note that the copy is still owed to the server. Those hints, and the
+ * pending transfers of partitions, say which keys would be lost with this storage.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { ownsInEitherRing } from '../../../dynamo/protocol/partition/routing.ts'
@@ -36,7 +42,10 @@ export class RingHolders implements Holders {
     return 'on the server'
   }
 
-  /** The keys with a hint for each durable owner. Hints are on disk, so this survives a reload. */
+  /**
+   * Lists the keys that this peer still owes, by a hint, to each server that owns them. Hints are
+   * on the disk, so the answer survives a reload.
+   */
   *laggingKeys(scope: KeyScope): Generator<readonly [Uint8Array, SyncState]> {
     const { member } = this.#peer
     if (member === undefined || member.isDurable(member.self)) return

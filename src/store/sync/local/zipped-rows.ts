@@ -1,4 +1,11 @@
-/** A k-way merge of sorted scans, a page at a time. */
+/**
+ * A k-way merge of sorted scans, which `stored-view.ts` uses to read several kinds of rows side by
+ * side. It is a full outer join by the rows' `name`: each name appears once, with the value that
+ * each source has for it. For the sources `a=1, b=2` and `b=3`, the result has `a=[1, undefined]`
+ * and `b=[2, 3]`.
+ *
+ * Sources and result are streams of pages, so that only a page, and not each row, costs an `await`.
+ */
 
 interface NamedRow {
   readonly name: string
@@ -14,8 +21,9 @@ interface ZippedRow extends Omit<NamedRow, 'value'> {
 }
 
 /**
- * Merges the sources. A page ends where a source has to be read again, because its next row may
- * come before all others.
+ * Merges the sources, which must all be sorted by name in the direction of `reverse`. A page of the
+ * result ends as soon as one source's page is used up, because that source's next row may come
+ * before all others.
  */
 export async function* zipped(
   sources: readonly RowSource[],

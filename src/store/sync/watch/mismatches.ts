@@ -1,15 +1,21 @@
 /**
- * Resolves *mismatches*: keys whose confirmed state in a watch differs from the record that the
- * watch's source sent last (`watched-items.ts`).
+ * Repairs a watch that shows something other than what its source has sent. `key-watch.ts` and
+ * `list-watch.ts` use it.
  *
- * Most mismatches end by themselves. Say that one owner acknowledges a write, while the watch
- * follows another: that one sends the write a moment later. If a mismatch lasts, the owners are
- * asked. A quorum shows a delete that the source did not mention. And if all owners answer without
- * the write, it was lost, and must leave the screen.
+ * A watch learns about a key in two ways. Its *source*, such as one owner's change feed, sends
+ * records. And this device's own reads and acknowledged writes add to its *confirmed state*. A
+ * *mismatch* is a key for which the two differ (`watched-items.ts`).
  *
- * The *confirmed state* is what owners have answered or acknowledged to this device. The *source*
- * is where the watch gets its changes from. A *reset* is a feed's sending of the whole list again,
- * page by page. A key's *name* is its bytes as a string.
+ * Most mismatches end by themselves. Say that the owner A acknowledges Ada's write, while her watch
+ * follows the owner B. B sends that write a moment later. If a mismatch lasts, this class reads the
+ * key from the owners, with one of two results:
+ *
+ * - Ben has deleted the item, and the source did not mention it. A quorum shows his tombstone.
+ * - Ada's write was lost, and must leave her screen. That is sure only if all owners answer without
+ *   it.
+ *
+ * A *reset* is a feed's sending of the whole list again, page by page. A key's *name* is its bytes
+ * as a string.
  */
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
 import { compareRecords } from '../../../dynamo/core/versions/order.ts'
@@ -19,8 +25,8 @@ import { WatchReads } from './watch-reads.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /**
- * The wait before the owners are asked, which doubles while one of them is away. A write that is on
- * its way arrives within the first.
+ * The wait before the owners are asked. It doubles while the mismatch lasts, as when an owner is
+ * away. A write that is merely on its way arrives within the first wait.
  */
 const waitMs = { first: 5000, longest: 60_000 } as const
 const concurrentReadsMax = 32
@@ -57,9 +63,10 @@ export class Mismatches {
   }
 
   /**
-   * Reads the mismatched keys up to the name that a reset has reached. A reset lists no deleted
+   * Reads the mismatched keys up to `lastName`, which a reset has reached. A reset lists no deleted
    * items, so this is how a watch gets the tombstones of items that were deleted meanwhile. Later
-   * keys wait for their page: a new member's replica may be thousands of items ahead of its watch.
+   * keys are not read yet, because their page may still end the mismatch. There can be many of
+   * them: a new member's replica may be thousands of items ahead of its watch.
    */
   readFromQuorum(lastName: string): Promise<void> {
     const passed = [...this.#mismatches.keys()].filter(name => name <= lastName)

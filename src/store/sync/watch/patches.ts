@@ -1,7 +1,11 @@
 /**
- * The messages by which a watch, in the tab that runs the peer, updates the tab that shows it. A
- * *view* is what the watch shows of a key or a range. A *patch* of a range has only the changes,
- * and never the whole list again.
+ * The messages from a watch to the tab that shows it. A watch runs in the tab that runs the peer.
+ * The app may be in that tab or another, and keeps its own copy of the data
+ * (`peer/mirror/mirror.ts`).
+ *
+ * A *view* is what the watch shows of a key or a range. A *patch* updates the tab's copy of the
+ * view. The first patches of a range list all its items, and later ones have only the changes. So
+ * when Ben ticks one of 10,000 tasks, Ada's tab gets a patch with one item.
  */
 import type { ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
@@ -11,7 +15,7 @@ import { writerOf } from '../../../dynamo/core/identifiers.ts'
 import type { OfflineList, OfflineState } from '../../api/offline.ts'
 import type { RangeChange, WatchChange } from '../../api/requests.ts'
 
-/** Bounds of one patch. The tab that takes it must be able to draw before the next. */
+/** The limits of one patch. They keep it so small that the tab can draw between two patches. */
 export const patchMax = { items: 256, bytes: 256 * 1024 } as const
 
 /** An item as it is shown. A tab makes siblings and a context of it only when it needs them. */
@@ -22,7 +26,7 @@ export interface ShownItem {
   readonly record: WholeRecord
 }
 
-/** What a tab needs beside the records of a patch, to make results of them. */
+/** What a tab needs, beside the records of a patch, to build the results that the app sees. */
 export interface RecordReader {
   /** The peer ids of the members that wrote them, by replica id. */
   readonly writers: ReadonlyMap<string, string>
@@ -41,8 +45,9 @@ interface ViewStatus {
    */
   readonly isEditable: boolean
   /**
-   * The view has every write that was answered before `markWatch` was called with this number. That
-   * is how a tab learns that its copy of the key or range has caught up. It is 0 at first.
+   * A barrier, by which a tab learns that its copy has caught up with its writes. The tab calls
+   * `markWatch` with a number. A view with that `mark` has every write that was answered before
+   * that call. It is 0 at first.
    */
   readonly mark: number
 }
@@ -104,7 +109,10 @@ export function readerOf(
   return { writers, seal: { cluster, tag, key }, isEarly }
 }
 
-/** How far an offline list has got. An error does not cross to another tab as it is. */
+/**
+ * The download progress of a list that is kept offline. The error is plain data, because an error
+ * object does not reach another tab intact.
+ */
 export interface OfflineListStatus extends Omit<OfflineList, 'error'> {
   readonly error: { readonly code: ErrorCode; readonly message: string } | undefined
 }
