@@ -2,8 +2,11 @@
  * Time to live, applied on read: what a record shows at a given time. An expired (*overdue*) value
  * is hidden from every reader and editor, even before its tombstone arrives.
  *
- * A *beginning* is a value's creation marker (`beginning.ts`). It tells whether a concurrent value
- * continues the expired one, or is a new value under the same key.
+ * The hard case is a key with concurrent values. Say that Ada's version of a cart expires at noon,
+ * and Ben has concurrently edited the same cart and given it until evening. His value continues
+ * hers, so both are shown until evening. But if Ben created a new cart under that key after noon,
+ * Ada's stays expired. A value's creation marker, its *beginning* (`beginning.ts`), tells the two
+ * cases apart.
  */
 import { wallTimeMs } from './hybrid-clock.ts'
 import {
@@ -21,9 +24,9 @@ import {
 export type Beginning = { readonly generation: number; readonly createdMs: number }
 
 /**
- * The record with deletes in place of its expired values, or the record itself if it has none. The
- * dots stay, so a write that has read the result supersedes the expired values. The result is only
- * for showing: never store it, merge it or send it.
+ * Returns the record with deletes in place of its expired values, or the record itself if it has
+ * none. The dots (version ids) stay, so a write that has read the result supersedes the expired
+ * values. The result is only for showing: never store it, merge it or send it.
  *
  * A value outlives its expiry while a concurrent one {@link renews} it.
  */

@@ -1,12 +1,15 @@
 /**
- * Tracks which copies this peer could safely drop and fetch again. A *voucher* is another owner
- * that holds all of this peer's copies of a partition: it sent them, or anti-entropy found them
- * there. If tombstones are garbage-collected while this peer is away, a copy that the voucher no
- * longer holds was deleted. `discard.ts` relies on that where no other record of the delete is
- * left.
+ * Tracks which copies this peer could safely drop and fetch again. A *voucher* for a partition is
+ * another owner that holds all of this peer's copies of it: it sent them, or anti-entropy found
+ * them there.
  *
- * Being an owner is not enough. An owner that was met a moment ago may never have received the
- * writes that were made here.
+ * Say that Ben is a voucher of Ada's, and Ada is then away for so long that tombstones are
+ * garbage-collected. If she returns with a value that Ben no longer holds, it must have been
+ * deleted, because he once had it. `discard.ts` relies on that where no other record of the delete
+ * is left.
+ *
+ * Being an owner is not enough. Cy, whom Ada met only a moment before she left, may never have
+ * received her writes. That he lacks a value proves nothing.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Routing } from '../partition/routing.ts'
@@ -15,7 +18,7 @@ export class Vouchers {
   readonly #routing: Routing
   readonly #partitions: Map<PeerId, ReadonlySet<number>>
 
-  /** `stored` is from the last run. */
+  /** `stored` has the partitions of each voucher, as saved before this peer last stopped. */
   constructor(routing: Routing, stored: ReadonlyMap<PeerId, ReadonlySet<number>>) {
     this.#routing = routing
     this.#partitions = new Map(stored)
@@ -25,7 +28,7 @@ export class Vouchers {
     return this.#partitions
   }
 
-  /** False when `peer` already vouched for all of these partitions. */
+  /** Records that `peer` vouches for `partitions`. Returns false if that was known already. */
   add(peer: PeerId, partitions: readonly number[]): boolean {
     const known = this.#partitions.get(peer)
     if (partitions.every(partition => known?.has(partition) === true)) return false
@@ -33,7 +36,7 @@ export class Vouchers {
     return true
   }
 
-  /** False when `peer` vouched for nothing. */
+  /** Forgets `peer` as a voucher. Returns false if it was none. */
   remove(peer: PeerId): boolean {
     return this.#partitions.delete(peer)
   }
@@ -56,6 +59,7 @@ export class Vouchers {
     }
   }
 
+  /** Returns the partitions that have a voucher which the caller's test, `vouches`, accepts. */
   partitionsOf(vouches: (peer: PeerId, partition: number) => boolean): ReadonlySet<number> {
     const found = new Set<number>()
     for (const [peer, partitions] of this.#partitions)

@@ -1,6 +1,10 @@
 /**
- * Authorisation rules: what a client's ticket must grant for each request. The compiler demands a
- * case for every message that `wire/messages.ts` opens to clients.
+ * The authorisation rules for clients. A client presents a signed *ticket*, whose *grants* say
+ * which keys it may read and write. This file says which grant each type of request needs, and
+ * `rights.ts` applies that to the requests that arrive.
+ *
+ * The compiler demands a case for every message that `wire/messages.ts` opens to clients, so a new
+ * one cannot be added without a rule.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -34,6 +38,7 @@ export function isClientRequest(message: Message): message is ClientRequest {
   return isForAnyone(message) && !controlMessages.some(type => type === message.type)
 }
 
+/** Returns true if `grants` allow the request. A `handoff` needs {@link isOwnWrite} besides. */
 export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
   switch (request.type) {
     case 'forward-put':
@@ -62,8 +67,10 @@ export function isGranted(grants: readonly Grant[], request: ClientRequest): boo
 }
 
 /**
- * True if an entry of a client's handoff is acceptable: its record is not oversized, the client may
- * write the key, and all its dots are the client's own.
+ * Returns true if a client may hand over this entry of a `handoff`. Its record must not be
+ * oversized, and the client must be allowed to write the key. Also, each value must have a *dot* (a
+ * version id) that the client has made itself: Ada may deliver her own writes, but none that claim
+ * to be Ben's.
  */
 export function isOwnWrite(
   client: PeerId,

@@ -1,6 +1,10 @@
 /**
  * Publishes an operator's statement, such as a revocation: signs it, adds it to its replicated list
  * (`signed-list.ts`), and waits until another member has it.
+ *
+ * `operator.ts` has one publisher for revocations and one for cutoffs. A statement counts as
+ * confirmed when it comes back: Ada publishes it, and Ben, who has received it, passes it back to
+ * her. The only member of a cluster, if it is a server, confirms by storing it.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
@@ -20,8 +24,8 @@ export class Publisher<
   }
 
   /**
-   * `done` is called once another member has the statement, or after `timeoutMs`. A peer that is
-   * alone waits only for its disk.
+   * Signs and publishes a statement. `done` gets true once another member has the statement, or
+   * false after `timeoutMs`. A server that is the only member waits only for its disk.
    */
   publish(payload: Payload, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
     const { self, membership } = this.dependencies

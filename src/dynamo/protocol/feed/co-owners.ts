@@ -1,12 +1,15 @@
 /**
- * Lag detection for a change feed, at the owner that serves it (`live-pages.ts`). While a list has
- * watchers here, this owner sends the hash of its list (`sum`) to the other owners, to learn
- * whether they are ahead. Each is asked at once, and then one a minute, round-robin. If this owner
- * lags, its watchers are told to look for a better one.
+ * Lag detection for a change feed. A client follows a list at just one of the list's owners, so it
+ * would not notice if that owner missed writes. While a list has watchers here (`live-pages.ts`),
+ * this owner therefore compares it with the other owners: with each at once, and then with one a
+ * minute, round-robin.
  *
- * The question also makes the other owners keep a change log of the list, so that they can take
- * over. The owner asks, and not each watcher, because a client may not even be connected to the
- * others.
+ * Say that Ada serves the watchers. She sends Ben the hash of her copy of the list (`sum`). Ben
+ * finds that hash in his change log, with further changes after it, so he is ahead. If Ada's hash
+ * is still the same a second later, she lags, and her watchers are told to look for a better owner.
+ *
+ * The question also makes Ben keep a change log of the list, so that he can take over. The owner
+ * asks, and not each watcher, because a client may not even be connected to the other owners.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -48,7 +51,9 @@ export class CoOwners extends Machine<CoOwnersDependencies> {
     this.review()
   }
 
-  /** Asks the owners that are new, or back. */
+  /**
+   * Compares with each other owner that is not in `#asked`: it is new, is back, or is due again.
+   */
   review(): void {
     const others = this.#owners.inOrder().filter(peer => peer !== this.dependencies.routing.self)
     for (const peer of this.#asked) if (!others.includes(peer)) this.#asked.delete(peer)
@@ -71,7 +76,8 @@ export class CoOwners extends Machine<CoOwnersDependencies> {
     const cursor = [{ sum, atMs: this.dependencies.time.at(this.io.now) }]
     this.#asked.add(other)
     const answer = yield* this.#owners.ask(other, { task: 'compare', cursor, after: undefined })
-    // An owner refuses while it is being given its copies, and needs its log right after that.
+    // An owner refuses while it is still receiving the list's partition, and needs its change log
+    // right after that. So it is asked again soon.
     if (answer === undefined) this.io.at(this.nowMs + compareMs.retry, () => this.#askAgain(other))
     // The answer has a `state` only if the other owner's log knows this sum, and `isEnd` if the
     // list has not changed there since. So past this line the other owner is ahead. This owner lags

@@ -1,6 +1,11 @@
 /**
- * The change feed consumers (`follower.ts`) of this peer. Those of one list share one *lease*,
- * which is a subscription at the list's owner, so each page that the owner pushes travels once.
+ * The registry of this peer's *followers*, each of which consumes the change feed of one list
+ * (`follower.ts`). It passes the pages of changes that owners push, and news about connections, on
+ * to them.
+ *
+ * A follower subscribes at one owner of its list, and the subscription is called a *lease*.
+ * Followers of the same list at the same owner share one lease, so each page travels once, and is
+ * handed to all of them here.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -19,8 +24,8 @@ export class Followers extends Machine<FollowerDependencies> {
   }
 
   /**
-   * Ends a follower. The owner is not told, because the list is often followed again at once. It is
-   * told if it sends another page.
+   * Ends a follower. The owner is not told yet, because the list is often followed again at once.
+   * If the owner pushes another page and no follower is left, `pushed` ends the lease.
    */
   delete(follower: Follower): void {
     const name = toMapKey(follower.following.prefix)
@@ -68,8 +73,9 @@ export class Followers extends Machine<FollowerDependencies> {
   }
 
   /**
-   * Ends a lease. The message takes the same lane as the other requests, so it cannot overtake one
-   * and end a later lease.
+   * Ends a lease. The message takes the same *lane* (send queue) as the followers' other requests,
+   * so they keep their order. Otherwise it could arrive after a later request, and end the new
+   * lease that this one has begun.
    */
   #endLease(owner: PeerId, list: Uint8Array): void {
     this.io.send(

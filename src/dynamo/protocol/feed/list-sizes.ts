@@ -1,9 +1,13 @@
 /**
- * Enforces the maximum number of items that a client's grant allows in a list. The count comes from
- * the list's *tally*, the running totals that the change feed keeps (`list-tally.ts`).
+ * Enforces the maximum number of items that a client's permission (its *grant*) allows in a list.
+ * An owner calls `reserve` before it stores a put (`../requests/replica-server.ts`) or a
+ * handed-over write (`../handoff/receiver.ts`) that is under such a quota. The count comes from the
+ * list's *tally*, the running totals that the change feed keeps (`list-tally.ts`).
  *
- * Each owner counts in its own copy. So writers who add items at different owners at the same time
- * may exceed the quota together.
+ * Say that a list may have 10 items and has 9, and Ada and Ben each add one at the same time. At
+ * one owner, Ada's reservation counts before her item is stored, so Ben is refused. But each owner
+ * counts in its own copy. If their writes go to different owners, both may succeed, and the list
+ * has 11 items.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
@@ -41,7 +45,8 @@ export class ListSizes extends Machine<ListSizesDependencies> {
   *reserve(key: Uint8Array, itemsMax: number): Task<ListReservation> {
     const { routing, logs, replica } = this.dependencies
     const prefix = prefixOf(key)
-    // A fallback cannot count the list. The device keeps its write, and tries again.
+    // A peer that lacks part of the list, such as a stand-in for an owner, cannot count it.
+    // `'overloaded'` makes the device keep its write, and try again.
     if (!holdsList(this.dependencies, partitionOfList(routing.ring(), prefix))) return 'overloaded'
     const log = yield* logs.open(prefix)
     const tally = log?.tally

@@ -1,6 +1,10 @@
 /**
- * The encoding of the items in a page of a change feed, and how a reader unpacks them.
- * `page-packer.ts` packs them.
+ * The encoding of the items in a *page*, which is one batch of a list's change feed. An item is a
+ * key with its record.
+ *
+ * The owner that serves the feed encodes and compresses the items (`page-packer.ts`), and the
+ * follower restores them with `unpackItems`. All keys of a list begin with the same prefix, so a
+ * page leaves it out.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader } from '../../core/bytes/codec.ts'
@@ -15,7 +19,11 @@ export const itemsCodec = codecOf('the items of a page', {
   items: list(part(1, 'KeyCopy', codecOf('an item', parts.KeyCopy)), feedItemsMax)
 })
 
-/** @throws `ERR_WIRE_*` */
+/**
+ * Decompresses and decodes the items of a page, and puts the list's `prefix` back before each key.
+ *
+ * @throws `ERR_WIRE_*` if the bytes are malformed
+ */
 export function unpackItems(prefix: Uint8Array, packed: Uint8Array): readonly KeyCopy[] {
   if (packed.length === 0) return []
   return itemsCodec
@@ -37,9 +45,13 @@ export function bytesOfItem({ key, record }: KeyCopy, namesMax = 0): number {
 }
 
 /**
- * Shortens a lone sibling's list of superseded writes to `namesMax` entries and the unconfirmed
- * ones, because that list is often larger than the value. Several siblings keep their lists, which
- * decide which of them are shown.
+ * Trims a record for sending to followers. Each of its concurrent values (*siblings*) lists the
+ * writes that it has overwritten, and that list is often larger than the value.
+ *
+ * If there is only one sibling, its list is cut to the first `namesMax` entries, plus the
+ * *unconfirmed* ones, for which the record's vector clock cannot stand in
+ * (`dynamo/core/versions/client-dots.ts`). Several siblings keep their whole lists, which decide
+ * which of them are shown.
  */
 export function forReaders(record: StoredRecord, namesMax: number): StoredRecord {
   const [only] = record.siblings

@@ -1,6 +1,11 @@
 /**
- * Whether an owner's replica of a list is complete enough to serve its change feed. A feed reads
- * one owner, so no quorum makes up for what it lacks.
+ * Decides whether this peer's copy of a list is complete enough to serve the list's change feed.
+ * `feed-server.ts` and `live-pages.ts` ask here, and so does `list-sizes.ts` before it counts
+ * items.
+ *
+ * An ordinary read merges the replies of several owners, so Ben's reply makes up for an item that
+ * Ada lacks. A feed reads only one owner. If Ada served it while her copies were still arriving,
+ * the follower would take the missing items for absent.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Gaps } from '../handoff/gaps.ts'
@@ -15,8 +20,9 @@ export interface ReadinessDependencies {
 }
 
 /**
- * Returns true if this peer has the whole list, so that an absent item is really absent. A *gap* is
- * a partition whose copies have not all arrived (`../handoff/gaps.ts`).
+ * Returns true if this peer has the whole list, so that an absent item is really absent. It must
+ * own the partition, must not doubt its copies after a long absence (`isClosed`), and must have no
+ * *gap* there, which means that not all copies have arrived yet (`../handoff/gaps.ts`).
  */
 export function holdsList({ routing, gaps }: ReadinessDependencies, partition: number): boolean {
   return !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
@@ -39,8 +45,9 @@ function leavesItToOthers(routing: Routing, partition: number): boolean {
 }
 
 /**
- * True for an owner that may miss writes: it reaches no other owner, or has found one ahead and has
- * not moved since.
+ * Returns true if this owner may be missing writes of the list. Either it reaches no other owner,
+ * or it has lately found a reachable one to be ahead (`co-owners.ts`), and its own copy has not
+ * changed since. With full replication the answer is always false.
  */
 export function mayLag(
   { routing, io }: ReadinessDependencies,

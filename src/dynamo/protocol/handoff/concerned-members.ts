@@ -1,7 +1,11 @@
 /**
- * The members that this peer must query when it joins or leaves (`completion.ts`). In a small
- * cluster, where it is connected to every member, those are all that store data. In a large one
- * they are the owners of this peer's partitions, in the rings with and without this peer.
+ * Chooses the members that this peer must query before its join or leave is complete
+ * (`completion.ts`).
+ *
+ * In a small cluster, where this peer is connected to every member, those are all members that
+ * store data. In a large one, only those are asked that its data may come from or go to: the owners
+ * of its partitions, both in the ring with this peer and in the ring without it. If Dee joins, and
+ * takes Cy's place beside Ada and Ben in a partition, she asks all three.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
@@ -26,8 +30,9 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
     if (!neighbourhood.hasDistant) return storingMembers(membership.view, routing.self)
     if (this.#cached?.ring !== ring) this.#cached = { ring, peers: this.#ownersWithAndWithout() }
     if (this.#cached.peers.length > 0) return this.#cached.peers
-    // A peer that owns nothing only has to be known: to the neighbours that store data, or else to
-    // any.
+    // A peer that owns no partition has no data to move, and only has to become known. It asks
+    // those of its neighbours (the members that it stays connected to) that store data, or all its
+    // neighbours if none does.
     const storingNeighbours = storingMembers(membership.view, routing.self).filter(peer =>
       neighbourhood.neighbours.has(peer)
     )

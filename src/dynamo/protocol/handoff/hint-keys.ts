@@ -1,4 +1,11 @@
-/** The storage keys of hints. `machine/storage-layout.ts` has those of all other rows. */
+/**
+ * The storage keys of *hints*. A hint is a row which says that this peer must still deliver its
+ * copy of a key to another peer, the hint's *target* (`hinted-handoff.ts`).
+ *
+ * A hint's storage key is the letter `h`, the target's peer id, a zero byte, and the key. So all
+ * hints for one target lie side by side. `machine/storage-layout.ts` has the keys of the other
+ * rows.
+ */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { decodeUtf8, encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -8,7 +15,10 @@ export function hintKey(target: PeerId, key: Uint8Array): Uint8Array {
   return concatBytes(prefixes.hint, encodeUtf8(target), ZERO, key)
 }
 
-/** Target and key of a hint's storage key. Peer ids contain no zero byte. */
+/**
+ * The inverse of `hintKey`. Peer ids contain no zero byte, so the first one ends the target.
+ * Returns `undefined` for a malformed storage key.
+ */
 export function parseHintKey(
   storageKey: Uint8Array
 ): { readonly target: PeerId; readonly key: Uint8Array } | undefined {

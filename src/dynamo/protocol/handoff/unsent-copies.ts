@@ -1,10 +1,14 @@
 /**
- * Finds the copies that would be lost with this member's storage, because no other owner is known
- * to have them. An owner has a partition if it has confirmed its transfer, or is listed in
- * `absence/vouchers.ts`. It still lacks the keys for which this peer holds a hint.
+ * Finds the records that would be lost with this member's storage, because no other owner is known
+ * to have them. The store asks for them in `store/sync/local/ring-holders.ts`.
  *
- * A *hint* is a row that obliges this peer to give its copy of a key to an owner. A *voucher*
- * records that another owner was found to hold all of this peer's copies of a partition.
+ * Another owner is known to have a partition in two cases: it has confirmed the partition's
+ * transfer, or it was found to hold all of this peer's copies of it (`absence/vouchers.ts`). Even
+ * then it lacks each key for which this peer holds a *hint*, a row which says that the key must
+ * still be delivered to that owner.
+ *
+ * Say that Ada and Ben own a partition, and anti-entropy has found all of Ada's copies at Ben. Then
+ * Ben goes offline, and Ada writes one key and stores a hint for him. That one key is only here.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberStatus } from '../../core/members/member-status.ts'
@@ -46,8 +50,9 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
   }
 
   /**
-   * Counts the copies that are only here, apart from the keys in `counted`. A copy at one of the
-   * `doomed` peers does not count as safe.
+   * Counts the records that are only here, apart from the keys that the caller has `counted`
+   * already. The `doomed` peers are taken to lose their storage too, so a copy at one of them does
+   * not count as safe.
    */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
     const { routing, index, hints, coordinator } = this.dependencies

@@ -1,11 +1,15 @@
-/** Ranks clients by the load that they put on the servers, for `dynamesh top`. */
+/**
+ * Ranks clients by the load that they put on the servers, for `dynamesh top`. Each member counts
+ * the requests and bytes of its clients (`../access/quotas.ts`), and this file merges such counts
+ * into one ranking.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { requestBytes } from '../access/quotas.ts'
 import type { ClientStats } from '../wire/messages.ts'
 
 /**
- * Returns the `limit` heaviest clients. A gateway counts what it forwards, and so does the member
- * that serves it, so the highest of a client's figures counts.
+ * Returns the `limit` heaviest clients. If the server Ada forwards a client's request to Ben, both
+ * count it. So the highest of a client's figures is taken, and not their sum.
  */
 export function heaviest(all: readonly ClientStats[], limit: number): readonly ClientStats[] {
   const byPeer = new Map<PeerId, ClientStats>()
@@ -25,6 +29,9 @@ export function heaviest(all: readonly ClientStats[], limit: number): readonly C
     .slice(0, limit)
 }
 
+/**
+ * One number for a client's load, in which every `requestBytes` bytes count as one more request.
+ */
 function weightOf({ requests, bytes }: ClientStats): number {
   return requests + bytes / requestBytes
 }

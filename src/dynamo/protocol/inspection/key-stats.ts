@@ -1,4 +1,8 @@
-/** Ranks keys by their requests, size and conflicts, for `dynamesh top`. */
+/**
+ * Ranks keys for `dynamesh top`, in three ways: by their number of requests, by their size, and by
+ * their conflicts. Several owners report on the same key, so their figures are merged (`leaders`)
+ * before they are ranked (`ranked`).
+ */
 import { compareBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { topKeysMax } from '../../core/limits.ts'
 import { listNameOf, prefixName } from '../../core/ring/two-part-key.ts'
@@ -6,6 +10,7 @@ import type { KeyStats } from '../wire/messages.ts'
 
 export type Rankings = Record<'hottest' | 'largest' | 'conflicting', readonly KeyStats[]>
 
+/** Returns the first `limit` keys of each ranking. A key whose score is 0 is left out of it. */
 export function ranked(all: readonly KeyStats[], limit: number): Rankings {
   const by = (score: (stats: KeyStats) => number): readonly KeyStats[] =>
     all
@@ -20,8 +25,11 @@ export function ranked(all: readonly KeyStats[], limit: number): Rankings {
 }
 
 /**
- * Merges the figures of each key, and keeps the keys that lead in some ranking. Writes add up,
- * because each has one coordinator. A read goes to all owners, so the highest figure counts.
+ * Merges the figures that different peers report for each key, and keeps the keys that are among
+ * the first `limit` of some ranking.
+ *
+ * If Ada and Ben each report 5 writes and 7 reads of a key, it has had 10 writes and 7 reads. A
+ * write is counted only by its one coordinator, whereas a read goes to all owners.
  */
 export function leaders(all: readonly KeyStats[], limit: number = topKeysMax): readonly KeyStats[] {
   const byKey = new Map<string, KeyStats>()

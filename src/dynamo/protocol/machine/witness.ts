@@ -1,6 +1,13 @@
 /**
- * An in-memory log of protocol violations, for the operator. It punishes nobody: only an operator
- * removes a member.
+ * An in-memory log of the protocol violations that this peer has seen, for the operator. Any part
+ * of the protocol may report to it, and `misconduct.ts` lists the kinds. It punishes nobody: only
+ * an operator removes a member.
+ *
+ * The sender of bad data is not always its author. If Ben sends something that an honest peer would
+ * have refused, he is the *culprit* (`accuse`). If he may only have passed on what Ada made up, the
+ * report says that it came *via* Ben, and names no culprit (`notice`).
+ *
+ * Repeats of one kind from one peer share a report, which keeps the first evidence and a count.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { misconductReportsMax } from '../../core/limits.ts'
@@ -41,7 +48,8 @@ export class Witness extends Machine {
       this.#reports.delete(oldest)
     }
     this.io.count(`misconduct.${seen.kind}`)
-    // The 1st, 10th, 100th case and so on: a flood must not flood the log too.
+    // Only the 1st, 10th, 100th case and so on is emitted as an event, so that a flood of
+    // violations does not flood the log too.
     if (Number.isInteger(Math.log10(report.count))) this.io.report({ type: 'misconduct', report })
   }
 }

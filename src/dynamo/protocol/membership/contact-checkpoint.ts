@@ -1,7 +1,13 @@
 /**
- * The stored checkpoint of this peer's last contact with the cluster. After a restart it shows
- * whether the peer was away for longer than tombstones are kept (`absence/absence.ts`). It also
- * lists the *vouchers*: the other owners that hold all of this peer's copies of a partition.
+ * The stored format of the checkpoint that records this peer's last contact with the cluster.
+ *
+ * Say that Ada is switched off for longer than tombstones are kept, and Ben deletes a key
+ * meanwhile. When she starts again, nothing in her copy of that key shows that it is obsolete. The
+ * checkpoint tells her that she was away too long, and must learn the missed deletes first
+ * (`absence/absence.ts`).
+ *
+ * It also lists the *vouchers*: the other owners that hold all of this peer's copies of a partition
+ * (`absence/vouchers.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { metaKey } from '../machine/storage-layout.ts'
@@ -57,8 +63,8 @@ export function encodeCheckpoint({
 }
 
 /**
- * `undefined` for a missing or unreadable checkpoint. The peer then counts as away since the
- * cluster began.
+ * Returns `undefined` for a missing or unreadable checkpoint. The peer then counts as away since
+ * the cluster began.
  */
 export function decodeCheckpoint(bytes: Uint8Array | undefined): ContactCheckpoint | undefined {
   const checkpoint = checkpointRow.decode(bytes)

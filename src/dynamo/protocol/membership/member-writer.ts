@@ -1,7 +1,11 @@
 /**
- * Writes member records to storage, and retries until they are durable. A peer that lets a leaving
- * member go must still know that after a restart, when no other member may be left to tell it. A
- * record takes effect before it is durable. If a crash loses it, the peer learns it again from
+ * Writes membership records to this peer's storage, and retries until they are durable. A
+ * membership record says what is known of one member, such as its status.
+ *
+ * Say that Ada and Ben are the only members, and Ben leaves for good. Ada must still know that
+ * after a restart, because nobody is left to tell her. So a failed write is never just dropped.
+ *
+ * A record takes effect before it is durable. If a crash loses it, the peer learns it again from
  * other members, if there are any.
  */
 import type { PeerId } from '../../core/identifiers.ts'

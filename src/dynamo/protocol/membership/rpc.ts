@@ -1,6 +1,10 @@
 /**
- * Remote procedure calls between peers: matches each reply to the request that waits for it, by
- * their id.
+ * Remote procedure calls between peers. Each request carries an id, which its reply repeats, and
+ * this file hands the reply to whoever waits for that id.
+ *
+ * There are two ways to wait. `call` sends one request to one peer, and ends with its reply or a
+ * timeout (`reply-times.ts`). `expect` only registers a {@link Waiter}: the caller sends the
+ * request itself, perhaps to several peers, and keeps its own deadline.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
@@ -38,8 +42,8 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
   }
 
   /**
-   * Sends one request on the bulk lane, and waits for its reply. The other peer has `workMs` beside
-   * the time that the link needs.
+   * Sends one request on the *bulk lane*, the send queue for background traffic, and waits for its
+   * reply. The timeout is `workMs` for the other peer's work, plus the time that the link needs.
    */
   call<Type extends Reply['type']>(
     to: PeerId,
@@ -82,8 +86,9 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
   }
 
   /**
-   * Tells the waiter that its request was not sent. The id of a reply or a pong is the other
-   * peer's.
+   * Call when a message could not be sent. If it is a request, its waiter is told. A reply or a
+   * pong is ignored: its id was chosen by the other peer, and may equal that of an unrelated
+   * request here.
    */
   unsent(to: PeerId, message: Message): void {
     if ('id' in message && !isReply(message) && message.type !== 'pong')

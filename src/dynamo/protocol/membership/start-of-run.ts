@@ -1,7 +1,13 @@
 /**
- * The version and the ring weight of the membership record that a peer publishes when it starts. A
- * new device begins with weight 0, so that a short visit moves no data. Its incarnation 0 keeps it
- * out of the other peers' views meanwhile (`settling.ts`).
+ * Computes the version and the ring weight of the membership record that a peer publishes when it
+ * starts (`store/engine/driver/assembly.ts`). A *run* lasts from a peer's start to its stop. The
+ * version is the pair of `incarnation` and `sequence`.
+ *
+ * A new device goes through a probation, called *settling* (`settling.ts`). Say that Ada opens the
+ * page for the first time, and closes it soon after. She begins with weight 0, so she owns no
+ * partition, and her visit moves no data. She also has incarnation 0, which keeps her out of the
+ * other peers' member lists meanwhile. Ben, who owned data in his last run and has not been removed
+ * since, starts with his full weight.
  */
 import { nextRun, storesData, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'

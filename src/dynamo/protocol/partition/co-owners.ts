@@ -1,28 +1,37 @@
 /**
- * The partitions that this peer shares with another owner, and the owners to which it must transfer
- * a partition after a ring change.
+ * Two questions about the other owners of this peer's partitions. Anti-entropy asks which
+ * partitions this peer shares with another, because the two compare only those. Partition transfer
+ * and hinted handoff ask to which owners this peer must deliver its copies.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Routing } from './routing.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
-/** Partitions that this peer and another own in the next ring, ascending. */
+/**
+ * Returns the partitions that both this peer and `peer` own, in ascending order. While members join
+ * or leave, that is judged by the ring as it will be afterwards.
+ */
 export function sharedPartitions(routing: Routing, peer: PeerId): readonly number[] {
   const ring = routing.ring()
   return ring.partitionsOf(routing.self).filter(partition => ring.isOwner(peer, partition))
 }
 
 /**
- * The owners that this peer owes its copies of a partition. A leaving peer skips unreachable tabs,
- * which may never return, as long as a durable owner is reachable. That owner gets everything and
- * passes it on. With full replication, any reachable owner does that.
+ * Returns the owners to which this peer must deliver its copies of a partition. Normally those are
+ * all of them.
+ *
+ * A peer that is leaving does not wait for unreachable tabs, which may never return, as long as a
+ * durable owner is reachable. Say that Ada leaves, and the owners are the server Ben and Cy's
+ * closed tab. She gives everything to Ben, who passes it on if Cy returns. With full replication
+ * any reachable owner can take Ben's part.
  */
 export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
   const owners = routing.ring().owners(partition)
   if (!routing.isLeaving()) return owners
   if (isFullyReplicated(routing.ring())) {
     const reachable = owners.filter(owner => routing.isReachable(owner))
-    // A server has promised that its writes stay on a server.
+    // A server has promised that its writes stay on a server. So it also waits for the durable
+    // owners that it cannot reach now.
     const awaited = routing.isDurable(routing.self)
       ? owners.filter(owner => routing.isDurable(owner))
       : []

@@ -1,13 +1,17 @@
 /**
- * Chooses the candidate *hosts* of a presence channel (a *room*): the peers in whose memory it may
- * live. Peers with the same ring, which reach the same members, choose the same ones.
+ * Chooses the candidate *hosts* of a presence channel (a *room*). A room is not stored: it lives in
+ * the memory of its host, to which the participants connect (`visited-room.ts`).
+ *
+ * No election is held. The room's name is hashed onto the ring like a key, and the candidates are
+ * the first reachable peers of its preference list. So if Ada and Ben have the same ring and reach
+ * the same members, they choose the same hosts, and meet there.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomKey } from '../../core/room-key.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { partitionOfKey, type Routing } from '../partition/routing.ts'
 
-/** Candidates that are considered at a time. */
+/** How many candidates are considered at a time. */
 const candidatesMax = 3
 
 export interface HostDependencies {
@@ -42,7 +46,10 @@ export class Hosts {
     return [...first(all, true), ...first(all, false)].slice(0, candidatesMax)
   }
 
-  /** True if the peer can be asked now. A distant one is dialled, so that it can be asked later. */
+  /**
+   * Returns true if the peer can be asked now. In a large cluster there may be no connection to it
+   * yet. Then a ping opens one, so that it can be asked later.
+   */
   isReady(peer: PeerId): boolean {
     const { detector, neighbourhood } = this.#dependencies
     if (!neighbourhood.needsDialling(peer)) return true

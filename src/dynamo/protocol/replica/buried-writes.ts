@@ -1,8 +1,12 @@
 /**
  * Prevents the resurrection of deleted values. A *grave* is the record that stays when a tombstone
  * is garbage-collected, or *reaped* (`graves.ts`). A write is *buried* if that tombstone had
- * superseded it. A buried write is dropped, whichever peer sends it. Every other write of the same
- * record is accepted, because it may be the only copy.
+ * superseded it. A replica checks the records and puts that it receives against the key's graves.
+ *
+ * Say that Ada deletes "red" while Ben is offline, and her tombstone is reaped. Ben has meanwhile
+ * got a concurrent write, "blue", and returns with both values. "Red" is buried, so Ada drops it,
+ * whichever peer sends it. But she accepts "blue", which her delete never saw, because Ben may have
+ * the only copy.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
@@ -25,8 +29,8 @@ import type { LocalRow } from '../machine/storage-layout.ts'
 import type { PutCall } from '../wire/messages.ts'
 
 /**
- * The record without its buried values; the record itself if it has none. Its context still covers
- * them, so other copies lose them too.
+ * Returns the record without its buried values, or the record itself if it has none. Its causal
+ * context still covers them, so other copies that merge the result lose them too.
  */
 export function withoutBuried(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
   if (!record.siblings.some(sibling => isBuried(sibling, graves))) return record
@@ -54,8 +58,9 @@ export function storablePartOf(
 }
 
 /**
- * The copy with the tombstone that buried this put, if the put is a retry of a buried write. The
- * coordinator then finds the first attempt, and writes nothing new. Otherwise `undefined`.
+ * Detects the retry of a put whose write has since been deleted and buried. It returns the key's
+ * copy merged with that grave, in which the coordinator finds the first attempt, and so writes
+ * nothing new. For any other put it returns `undefined`.
  */
 export function recordForRetry(
   row: LocalRow | undefined,

@@ -1,10 +1,13 @@
 /**
- * Hedged puts (Dean and Barroso, "The Tail at Scale", 2013). When a coordinator exceeds its
- * caller's *patience*, the wait after which a put counts as late (`coordinator-health.ts`), the
- * caller sends the same request to a second owner, and takes the first acknowledgement. Each of the
- * two collects a whole quorum by itself.
+ * Decides when to *hedge* a put: to send it to a second coordinator because the first is slow (Dean
+ * and Barroso, "The Tail at Scale", 2013).
  *
- * This file decides when. `README.md` says why a hedged write counts once.
+ * Say that a tab has sent a put to Ada. The tab's *patience*, the wait after which a put counts as
+ * late (`coordinator-health.ts`), runs out without an answer. It then sends the same request to
+ * Ben, another owner, and takes the first acknowledgement. Each of the two collects a whole quorum
+ * by itself. `README.md` says why the write still counts once.
+ *
+ * {@link HedgeTimer} finds the moment, and {@link HedgeBudget} limits how many puts are hedged.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
@@ -98,7 +101,8 @@ export class HedgeTimer extends Machine<HedgeTimerDependencies> {
       // Other answers change the patience, and give a new caller its first one.
       const leftMs = (health.patienceMs(this.#owners) ?? waits.replyMs) - waitedMs
       if (leftMs >= 1) return this.#checkAfter(Math.min(leftMs, waitedMs))
-      // The answer may be waiting in the socket, behind this timer.
+      // If this timer fired late, this peer itself was busy, and the answer may be waiting unread
+      // in the socket. So the coordinator gets a moment more before it counts as late.
       if (this.#state === 'timely' && this.nowMs - this.#checkAtMs > ownDelayMs) {
         this.#state = 'reading replies'
         return this.#checkAfter(ownDelayMs)

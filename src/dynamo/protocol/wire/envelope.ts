@@ -1,7 +1,11 @@
 /**
- * The envelope in which a gateway forwards between a client and another member. It is no message of
- * the table in `messages.ts`: it is opened before the protocol sees a frame, and carries a hello or
- * one such message.
+ * The envelope in which messages are tunnelled through a *gateway*, the server that a client is
+ * connected to. If the client Ada is connected only to Ben, and wants to ask Cy, she wraps her
+ * message in an envelope that names Cy. Ben forwards it in an envelope that names Ada.
+ *
+ * The envelope is no message of the table in `messages.ts`. It is opened before the protocol sees a
+ * frame (`store/engine/driver/forwarding/forwarding-network.ts`), and carries a hello (the
+ * handshake of two peers) or one such message.
  */
 import { Reader, type Writer } from '../../core/bytes/codec.ts'
 import { frameBytesMax } from '../../core/limits.ts'
@@ -34,7 +38,8 @@ export function writeEnvelope(out: Writer, envelope: Envelope): void {
 }
 
 /**
- * `undefined` for any other frame. Throws if it is malformed. Its bytes are a view of the frame.
+ * Returns the envelope in a frame, or `undefined` if the frame holds something else. Throws if the
+ * envelope is malformed. Its `bytes` are a view of the frame, and no copy.
  */
 export function envelopeIn(frame: Uint8Array): Envelope | undefined {
   // Every frame comes through here, so only its tag is looked at: the two bytes of the protobuf

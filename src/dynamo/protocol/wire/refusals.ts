@@ -1,9 +1,14 @@
 /**
- * Builds the reply to a request that is not served: the request's own type of reply, with a status
- * and no content.
+ * Builds the reply to a request that a peer will not serve, for example because it is overloaded,
+ * does not own the key, or the client has no permission.
+ *
+ * A refusal has the type of reply that the request normally gets, with a `status` that gives the
+ * reason, and with empty content. Two replies have no status: a refused `handoff` lists nothing as
+ * stored, and a refused `compare` says that this peer is no owner.
  */
 import { type Message, type MessageOf, type ReplicaStatus, nothingWritten } from './messages.ts'
 
+/** The content of an `inspected` reply that reports nothing. */
 export const nothingInspected = {
   keys: [],
   last: new Uint8Array() as Uint8Array,
@@ -12,6 +17,7 @@ export const nothingInspected = {
   hints: 0,
   clients: []
 } as const
+/** The content of a `list-page` reply that has no items. */
 export const noListPage = {
   mayLag: false,
   from: 0,

@@ -1,4 +1,11 @@
-/** Packs the digests and entries with which a member answers a comparison (`trie-lists.ts`). */
+/**
+ * The binary format of the answer in an anti-entropy comparison of two Merkle tries.
+ * `../partition/comparison-server.ts` packs it, and `../partition/comparison.ts` unpacks it.
+ * `trie-lists.ts` has the format of the question.
+ *
+ * An answer has two kinds of lists. A *digest* is the 8-byte hash of a node of the trie. An *entry*
+ * stands for one key: 8 bytes of its ring position, and 8 bytes of its record's hash.
+ */
 import type { MerkleHash } from '../../core/merkle/trie-sum.ts'
 import { type ListedEntry, digestBytes, entryBytes } from './trie-lists.ts'
 
@@ -12,7 +19,7 @@ export function packDigests(hashes: readonly MerkleHash[]): Uint8Array {
   return bytes
 }
 
-/** Upper and lower half of each digest. */
+/** Returns each 64-bit digest as its upper and its lower 32 bits. */
 export function unpackDigests(bytes: Uint8Array): readonly Pick<MerkleHash, 'high' | 'low'>[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   return Array.from({ length: bytes.length / digestBytes }, (_, index) => ({

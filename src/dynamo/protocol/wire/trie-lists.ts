@@ -1,18 +1,24 @@
 /**
- * The packed lists of an anti-entropy comparison: prefixes of the Merkle trie, digests and entries,
- * all big-endian. `messages.ts` uses them in `compare` and `compared`.
+ * The binary format of the lists that two peers exchange in an anti-entropy comparison
+ * (`../partition/comparison.ts`), in the messages `compare` and `compared` of `messages.ts`.
+ *
+ * Each peer keeps a Merkle trie over the ring positions of its keys. A node of the trie is named by
+ * a *prefix*, the leading bits that all positions below it share. The asking peer sends prefixes
+ * with its hash for each, which this file packs. The other answers with hashes (*digests*) or with
+ * single keys (*entries*), which `trie-answers.ts` packs. All numbers are big-endian.
  */
 import { comparedPrefixesMax } from '../../core/limits.ts'
 import type { MerkleHash } from '../../core/merkle/trie-sum.ts'
 import { need } from './fields.ts'
 
-/** All positions that begin with the same bits. */
+/** A node of the trie: all ring positions whose first `depth` bits are the number `prefix`. */
 export interface Prefix {
   /** How many bits, up to {@link placeBits}. */
   readonly depth: number
   readonly prefix: number
 }
 
+/** A node with the sender's Merkle hash of the keys below it. */
 export interface SummedPrefix extends Prefix {
   readonly sum: MerkleHash
 }
@@ -23,12 +29,13 @@ export interface ListedEntry {
   readonly hash: Uint8Array
 }
 
-/** Bits of the longest prefix. */
+/** The depth of the deepest node, in bits. */
 export const placeBits = 48
 export const prefixBytes = 19
 export const digestBytes = 8
 export const entryBytes = 16
 
+/** Packs each prefix as its depth (1 byte), its bits (6), its hash (8) and its key count (4). */
 export function packPrefixes(prefixes: readonly SummedPrefix[]): Uint8Array {
   const bytes = new Uint8Array(prefixes.length * prefixBytes)
   const view = new DataView(bytes.buffer)
