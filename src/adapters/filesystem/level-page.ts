@@ -1,9 +1,13 @@
 /**
- * Reads a page of rows. An iterator of `classic-level` that is closed before its end has two traps:
+ * Reads one page of a range scan from LevelDB, for `level-engine.ts`.
  *
- * - It skips a table that cannot be read, and says so only at its end. So a backup could lack rows.
- * - It keeps a copy of its last answer until a full garbage collection, and V8 does not know of that
- *   memory. So a long scan could hold all that it has read.
+ * A page usually ends before its range does. But an iterator of `classic-level` that is closed
+ * before its end has two traps, so `readPage` always brings it to an end first:
+ *
+ * - It skips a table file that cannot be read, and reports that only at its end. So a backup could
+ *   lack rows without any error.
+ * - It keeps a copy of its last answer until a full garbage collection, and V8 does not know of
+ *   that memory. So a long scan could hold all that it has read.
  */
 import type { ClassicLevel, IteratorOptions } from 'classic-level'
 import { scanPageBytes } from '../../dynamo/core/limits.ts'
@@ -11,15 +15,21 @@ import { scanPageBytes } from '../../dynamo/core/limits.ts'
 export type Level = ClassicLevel<Uint8Array, Uint8Array>
 type Row = [key: Uint8Array, value: Uint8Array]
 
-/** After an abort, `nextv` no longer asks the engine. This method behind it does. */
+/**
+ * A private method of the iterator. After an abort, the public `nextv` no longer calls the native
+ * engine, but `_nextv` still does.
+ */
 interface EngineIterator {
   _nextv(size: number): Promise<unknown>
 }
 
-/** An iterator also keeps 64 bytes for each row that it was asked for at once. */
+/**
+ * The most rows in one call of `nextv`. The iterator keeps 64 bytes for each row that it was asked
+ * for at once, so a larger number would waste memory.
+ */
 const rowsAtOnce = 256
 
-/** Reads until it has `rowsMax` rows, or `scanPageBytes`. */
+/** Reads rows until the range ends, or the page has `rowsMax` rows or `scanPageBytes` bytes. */
 export async function readPage(
   level: Level,
   range: IteratorOptions<Uint8Array, Uint8Array>,

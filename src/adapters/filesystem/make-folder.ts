@@ -1,13 +1,19 @@
-/** Makes folders and files durable. Does not guard against their concurrent removal. */
+/**
+ * Creates folders, and flushes folders and files, so that they survive a power failure. Flushing a
+ * file is not enough for that: its name is an entry of its folder, which must be flushed too.
+ *
+ * Nothing here guards against another process that removes a folder at the same time.
+ */
 import { fsync } from 'node:fs'
 import { mkdir, open, stat, type FileHandle } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { promisify } from 'node:util'
 
 /**
- * Creates a folder and its missing parents, one by one: the recursive `mkdir` of Node.js loops for
- * ever where folders cannot be created, such as below `/proc`. Each is flushed before the next, or
- * a power failure could lose it with all acknowledged writes below it.
+ * Creates a folder and its missing parents. It creates them one by one, because the recursive
+ * `mkdir` of Node.js loops for ever where folders cannot be created, such as below `/proc`. Each
+ * new folder is made durable before the next. A power failure could otherwise lose it, with all
+ * acknowledged writes below it.
  *
  * @throws the error of the file system, with its code
  */
@@ -22,7 +28,10 @@ export async function makeFolder(folder: string, mode = 0o777): Promise<void> {
   }
 }
 
-/** For a folder whose files only this user may read. Names in it can tell who the app's users are. */
+/**
+ * Creates a folder that only its owner may open. Even the names in it can tell who the app's users
+ * are.
+ */
 export const makePrivateFolder = (folder: string): Promise<void> => makeFolder(folder, 0o700)
 
 async function makeOne(path: string, mode: number): Promise<void> {
@@ -36,8 +45,9 @@ async function makeOne(path: string, mode: number): Promise<void> {
 }
 
 /**
- * Makes a new name durable. Windows has no such call; a parent that may not be listed cannot be
- * flushed, and holds a folder that exists.
+ * Flushes a folder, so that the new names in it are durable. It does nothing on Windows, which has
+ * no such call. It also skips a folder that this process may not list, which cannot be opened for a
+ * flush.
  */
 export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return

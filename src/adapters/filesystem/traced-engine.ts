@@ -1,7 +1,10 @@
 /**
- * Next.js with `output: 'standalone'` copies only the files that it has traced, and does not follow
- * the import of the native engine. In a package it traces a folder only by a path from `__dirname`
- * that is written out. These paths lead from `dist/` to the engine, and to all that it requires.
+ * Makes Next.js include the native LevelDB engine in an app's build.
+ *
+ * With `output: 'standalone'`, Next.js copies only the files that it finds by static analysis
+ * (*tracing*), and it does not follow the import of the engine. Inside a package, it traces a
+ * folder only if the code joins `__dirname` with a literal path. So this file spells out the paths
+ * from `dist/` to the engine, and to each package that the engine requires.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

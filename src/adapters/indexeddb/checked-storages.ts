@@ -1,14 +1,15 @@
 /**
- * Tells a reload from a browser crash. A page that ends leaves a marker in sessionStorage, which
- * lists the storages for which a torn log has been ruled out (`chromium-log.ts`).
+ * Lets a reloaded page skip a slow check of its storages, by telling a reload from a browser crash.
  *
- * The marker alone proves nothing, because a browser restores sessionStorage after a crash. Its
- * timestamp does. The next page's navigation begins while the old page still lives, and the old
- * page writes the marker only after that. So a marker that is dated within a page's own lifetime is
- * from the same run of the browser.
+ * Chromium keeps a log of its own below IndexedDB, and a crash can leave the end of that log half
+ * written. `indexeddb-storage.ts` must rule out such a *torn log* when it opens a storage
+ * (`chromium-log.ts`). A mere reload tears nothing. So a page that ends leaves a marker in
+ * sessionStorage, which lists the storages that it has checked.
  *
- * A *torn log* is a half-written end of Chromium's own log below IndexedDB, which a crash can
- * leave. Checking for one takes time, and a mere reload can skip the check.
+ * The marker alone proves nothing, because a browser restores sessionStorage after a crash. The
+ * proof is its timestamp. In a reload, the new page's navigation begins first, and the old page
+ * writes the marker after that. After a crash, any marker is older than the new page. So a page
+ * trusts only a marker that is dated within its own lifetime.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { crc32c } from '../rows/row-checksum.ts'
@@ -19,7 +20,10 @@ type ReloadMarker = readonly [wallMs: number, ids: readonly number[]]
 
 class CheckedStorages {
   #known: Set<number> | undefined
-  /** Counts the checks that are under way, and the failures. */
+  /**
+   * The number of checks that are under way, plus all failures so far. Unless it is 0, no storage
+   * counts as checked, and the page leaves no marker.
+   */
   #pendingOrFailed = 0
 
   constructor() {
@@ -41,7 +45,10 @@ class CheckedStorages {
     this.#ids.add(idOf(location))
   }
 
-  /** The browser's storage has failed. A full disk tears a log as a crash does. */
+  /**
+   * Call this when the browser's storage has failed. A full disk tears a log as a crash does, so
+   * from now on no storage counts as checked.
+   */
   invalidate(): void {
     this.#pendingOrFailed += 1
   }
@@ -62,7 +69,7 @@ class CheckedStorages {
       if (this.#pendingOrFailed === 0 && ids.length > 0)
         sessionStorage.setItem(KEY, JSON.stringify(marker))
     } catch {
-      // Full or denied: the next page checks again.
+      // sessionStorage is full or denied. Without a marker, the next page checks again.
     }
   }
 }
@@ -89,7 +96,10 @@ function takeMarker(): Set<number> {
 
 let ofThisPage: CheckedStorages | undefined
 
-/** From the first call on, this page passes the marker on, also if it opens no storage itself. */
+/**
+ * Returns the one instance of this page. From the first call on, the page hands the marker on to
+ * the next page, even if it opens no storage itself.
+ */
 export function checkedStorages(): CheckedStorages {
   return (ofThisPage ??= new CheckedStorages())
 }

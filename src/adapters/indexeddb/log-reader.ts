@@ -1,11 +1,14 @@
 /**
- * Reads the write-ahead log (`stored-rows.ts`), which may have megabytes. A web page reads it to
- * draw its first rows, and the peer reads it again a moment later, when its code has loaded. An
- * entry never changes, so the two share a reader that fetches each one once. They also share its
- * cache of the database's pages, which is right for as long as the log has lost no entry.
+ * Reads the write-ahead log of a database in IndexedDB (`stored-rows.ts`), and caches its entries.
  *
- * So `read` fetches only the entries after the last known one. If that last entry has changed, the
- * database was replaced, and `read` starts again without the cache.
+ * The log may have megabytes, and is needed twice at a start. A web page reads it to draw its first
+ * rows (`read-only-rows.ts`), and the peer reads it a moment later, when its code has loaded. An
+ * entry never changes, so the two share a reader, whose `read` fetches only the entries after the
+ * last known one. If that last entry has changed, the database was replaced, and `read` starts
+ * again without the cache.
+ *
+ * They also share the reader's cache of the database's pages (`page-cache.ts`). That cache is
+ * cleared when the log has a new first entry, because a checkpoint has then moved rows into pages.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { unpack, type Packed } from './packed-rows.ts'
@@ -56,8 +59,8 @@ export class LogReader {
     const fetched = new Map(records.map((record, at) => [numbers.at(at - records.length), record]))
     const entries = new Map(
       numbers
-        // An entry in front of the first is from an opener that had been replaced. It was never
-        // acknowledged.
+        // An entry with a number below `first` was written by a storage that had already lost the
+        // database to a newer opener. That write was never acknowledged, so it is skipped.
         .filter(number => number >= first)
         .map(number => [
           number,

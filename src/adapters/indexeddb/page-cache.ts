@@ -1,10 +1,14 @@
 /**
  * A FIFO cache of the database's *pages*, the records that each hold a run of sorted rows
- * (`stored-rows.ts`). A read brings a whole page, and neighbouring keys are often read together.
- * And what an app has read to draw its first rows, the peer reads again a moment later.
+ * (`stored-rows.ts`). It saves requests to IndexedDB in two cases. A read brings a whole page, and
+ * neighbouring keys are often read together. And what an app has read to draw its first rows, the
+ * peer reads again a moment later.
  *
- * The write-ahead log is newer than any page. So a page here stays valid until a checkpoint takes
- * one of its keys out of the log, however the pages on the disk are split meanwhile.
+ * A write does not invalidate a cached page, because it goes to the write-ahead log, and readers
+ * look there first. Say that a cached page has `a = 1`, and a commit logs `a = 2`. Readers get 2
+ * from the log. Only when a *checkpoint* moves `a` from the log into the pages on the disk would
+ * they get the stale 1, so the checkpoint calls `outdate`. How the pages on the disk are split
+ * meanwhile does not matter.
  *
  * A `text` is a row's key as a string (`toMapKey`), which compares in the same order as its bytes.
  */
@@ -22,7 +26,10 @@ export class PageCache {
   #pages: Page[] = []
   #invalidations = 0
 
-  /** The latest page is tried first, because keys are often read in their order. */
+  /**
+   * Returns the cached page whose range covers this key. The latest page is tried first, because
+   * keys are often read in their order.
+   */
   at(text: string): Page | undefined {
     return this.#pages.findLast(({ from, last }) => from <= text && text <= last)
   }
@@ -64,7 +71,10 @@ export class PageCache {
     if (pages.length > 0) this.#pages = this.#pages.filter(page => !pages.includes(page))
   }
 
-  /** Rows with keys from `first` to `last` have moved from the log into pages. */
+  /**
+   * Evicts the pages that overlap the keys from `first` to `last`. A checkpoint calls this when it
+   * has moved rows with such keys from the log into pages.
+   */
   outdate(first: string, last: string): void {
     this.#invalidations += 1
     this.#pages = this.#pages.filter(page => page.last < first || last < page.from)

@@ -1,18 +1,21 @@
 /**
- * Reads the rows that a commit is about to replace. A commit of a change feed or of a batch has
- * hundreds of keys that lie side by side, and mostly have no row yet. A few chunks of a range scan
- * (`scan-chunks.ts`) answer for all of them, where a plain read makes a request for each.
+ * Reads the rows that a commit is about to replace, for `indexeddb-storage.ts`, which needs their
+ * sizes to keep its total of bytes.
  *
- * It takes several transactions, so nothing may be committed meanwhile.
+ * A commit of a change feed or of a batch has hundreds of keys that lie side by side, and most of
+ * them have no row yet. A plain read makes one request to IndexedDB for each key. A range scan over
+ * those keys answers for all of them in a few *chunks*, which are its steps (`scan-chunks.ts`).
+ *
+ * The reads take several transactions, so the caller must commit nothing meanwhile.
  */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { scanPageRows } from '../../dynamo/core/limits.ts'
 import { after } from './page-cache.ts'
 import type { ScanChunk, ChunkRequest } from './scan-chunks.ts'
 
-/** Fewer keys are read one by one. */
+/** A scan is used only for at least this many keys. Fewer keys are read one by one. */
 const neighboursMin = 32
-/** Pages that a chunk may bring. */
+/** The most pages of rows that one chunk may bring. */
 const records = 4
 /**
  * A chunk is *sparse* if it answers fewer than `neighboursMin` keys. After this many, the keys
@@ -26,6 +29,7 @@ interface Rows {
   chunk(wanted: ChunkRequest): Promise<ScanChunk>
 }
 
+/** Returns the stored row of each key, in the order of `keys`, or `undefined` where it has none. */
 export async function readNeighbours(
   rows: Rows,
   keys: readonly Uint8Array[]
@@ -33,7 +37,8 @@ export async function readNeighbours(
   if (keys.length < neighboursMin) return rows.read(keys)
   const texts = keys.map(toMapKey)
   const found = new Map<string, Uint8Array | undefined>()
-  // The first byte of a key says what kind of row it is.
+  // The first byte of a key says what kind of row it is. Each kind is scanned by itself, and `run`
+  // holds its keys that have no answer yet.
   for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
     let run = texts.filter(text => text.slice(0, 1) === kind).sort()
     for (let sparse = 0; run.length >= neighboursMin && sparse < sparseChunksMax;) {

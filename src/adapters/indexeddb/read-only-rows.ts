@@ -1,7 +1,11 @@
 /**
- * Lets a page read a database before any tab runs the peer. The reads are optimistic: they take no
- * lock and fence no writer, and a read is repeated if the write-ahead log has changed meanwhile. It
- * creates nothing, and leaves no connection open.
+ * Lets a web page read a database before any tab runs the peer, so that it can draw its first rows
+ * early. `browser-start.ts` uses it. It creates no database, and leaves no connection open.
+ *
+ * The reads are optimistic: they take no lock, and keep no writer out. Say that Ada's first tab is
+ * reading while her second tab starts the peer, which commits. The first tab could see a mix of old
+ * and new rows. So after each read it checks that the write-ahead log (`stored-rows.ts`) still has
+ * the same entries, and repeats the read if it has not.
  */
 import type { Storage } from '../../dynamo/ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
@@ -12,7 +16,10 @@ import { reading, resultOf } from './requests.ts'
 import { readRows, type InMemory, type LoggedRows } from './stored-rows.ts'
 import { readScanChunk, scanChunks, type ReadScanChunk } from './scan-chunks.ts'
 
-/** A peer that starts makes a few commits. One that makes more is running, and can be asked. */
+/**
+ * How often a read is tried. A peer that is starting makes only a few commits. A peer that makes
+ * more is running, and the page can ask it for the rows.
+ */
 const ATTEMPTS_MAX = 8
 /** Each chunk of a scan opens the database and checks its log, so chunks are larger here. */
 const CHUNK_SCALE = 4
@@ -77,7 +84,10 @@ export function readOnlyRows(
 /** The log as it was last read. */
 interface KnownLog {
   readonly rows: LoggedRows
-  /** The numbers of its entries. They are read first, so a commit in between shows as a change. */
+  /**
+   * The numbers of the log's entries, joined into one string for comparing. They are read before
+   * the entries, so a commit between the two reads shows as a change.
+   */
   readonly numbers: string
 }
 

@@ -1,14 +1,16 @@
 /**
- * Where the rows of a database are, and how they are read.
+ * The layout of a storage's rows in IndexedDB, and the lookup of rows by their keys. A *row* is one
+ * key with its value, and a *record* is one object that IndexedDB stores.
  *
  * A request to IndexedDB costs about the same for 30 bytes as for some kB, and more than all else
- * that a put does. So small rows share records:
+ * that a put does. So small rows share records. Three object stores hold the rows:
  *
- * - `log`, by number: the write-ahead log. A commit adds one entry with all its small rows. Whoever
- *   reads has the log in memory.
- * - `pages`, by the last key in them: sorted rows. Checkpoints move rows here from the log
- *   (`write-ahead-log.ts`). The log is newer.
- * - `large`, by key: one row each. A key has a row either here or in the other two.
+ * - `log` is the write-ahead log, keyed by ascending numbers. A commit adds one entry with all its
+ *   small rows. Every reader has the whole log in memory.
+ * - `pages` holds runs of sorted small rows, each stored under its last key. A *checkpoint* moves
+ *   rows here from the log (`write-ahead-log.ts`). If both have a key, the log's row is the newer.
+ * - `large` has one record for each large row, under the row's key. A key has its row either here
+ *   or in the other two stores.
  *
  * The code calls a key's string form (`toMapKey`) its `text`.
  */
@@ -18,14 +20,17 @@ import type { PageCache } from './page-cache.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
 import { reading, resultOf } from './requests.ts'
 
-/** The latest change of each key in the log, by its text. */
+/** The latest row of each key in the log, by its text. `undefined` stands for a deleted row. */
 export type LoggedRows = ReadonlyMap<string, Uint8Array | undefined>
 
 /** What a reader has in memory. */
 export interface InMemory {
   readonly logged: LoggedRows
   readonly cache: PageCache
-  /** True before the engine runs. Scans then leave their pages in the cache for it. */
+  /**
+   * True while a web page reads before its peer runs. Scans then leave their pages in the cache,
+   * because the peer will read them again.
+   */
   readonly isEarly: boolean
   /** False if there is surely no large row. */
   readonly hasLargeRows: boolean
@@ -35,12 +40,12 @@ export interface InMemory {
 export class DamagedPage extends Error {}
 
 /**
- * Stands for a record that the browser cannot read back. It fails the check of a row, and of a
- * page.
+ * A placeholder for a record that the browser cannot read back. It is valid neither as a row nor as
+ * a page, so callers treat it as they treat any other damage.
  */
 export const unreadableRow: Uint8Array = new Uint8Array(0)
 
-/** The stored rows of `keys`, all as they were at this call. They are copies. */
+/** Returns a copy of the stored row of each key, all as they were at the time of this call. */
 export async function readRows(
   connection: IDBDatabase,
   { logged, cache, isEarly, hasLargeRows }: InMemory,

@@ -1,9 +1,14 @@
 /**
- * Which of its numbered databases a tab had, so that a reload finds the same one.
+ * Remembers which database a tab has used, so that a reload finds the same one. `tab-storage.ts`
+ * gives each tab a database of its own, and tells them apart by a number: `name`, `name~2` and so
+ * on.
  *
- * The number is in sessionStorage, which lives as long as the tab and is copied when the tab is
- * duplicated: having a number is not owning it. Where the browser denies sessionStorage the tab
- * works all the same, and after a reload takes whichever database is free.
+ * The number is kept in sessionStorage, which lives as long as the tab. It is only a hint, and does
+ * not prove that the tab owns the database. If Ada duplicates her tab, the browser copies
+ * sessionStorage, and both tabs remember the same number.
+ *
+ * Where the browser denies sessionStorage, the tab works all the same, and after a reload it takes
+ * whichever database is free.
  */
 
 /** Where the number is kept: the tab's sessionStorage. */
@@ -14,7 +19,9 @@ export class TabMemory {
   /** The databases that this page has open. */
   readonly #held = new Set<string>()
 
-  /** `session` may throw: each access to it is tried anew. */
+  /**
+   * `session` returns the tab's sessionStorage. It may throw, and is called anew for each access.
+   */
   constructor(session: () => TabSession) {
     this.#session = session
   }
@@ -23,7 +30,7 @@ export class TabMemory {
     return this.#held.size > 0
   }
 
-  /** The number that this tab had for `name`, between 1 and `numberMax`. */
+  /** Returns the number that this tab had for `name`, if it had one from 1 to `numberMax`. */
   recall(name: string, numberMax: number): number | undefined {
     try {
       const text = this.#session().getItem(sessionKey(name)) ?? ''
@@ -35,8 +42,8 @@ export class TabMemory {
   }
 
   /**
-   * Says that a storage of this page has taken the number. Of two storages of one name in a page,
-   * the first is the one remembered.
+   * Records that this page has opened the database with this number. If a page has two storages of
+   * one name open, the number of the first is the one that a reload finds.
    */
   hold(name: string, number: number, numberMax: number): void {
     const before = this.recall(name, numberMax)
@@ -44,7 +51,9 @@ export class TabMemory {
     this.#held.add(heldKey(name, number))
   }
 
-  /** Says that the number was given back. It stays remembered: the tab may open it again. */
+  /**
+   * Records that the database was closed. Its number stays stored, as the tab may open it again.
+   */
   release(name: string, number: number): void {
     this.#held.delete(heldKey(name, number))
   }
@@ -53,7 +62,7 @@ export class TabMemory {
     try {
       this.#session().setItem(sessionKey(name), String(number))
     } catch {
-      // Full or denied: a reload takes whichever database is free.
+      // sessionStorage is full or denied, so a reload takes whichever database is free.
     }
   }
 }

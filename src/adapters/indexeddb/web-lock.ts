@@ -1,6 +1,7 @@
 /**
- * One opener per origin and name, by the Web Locks API: the browser gives the lock back when a tab
- * is closed, reloaded or crashes.
+ * The lock by which `indexeddb-storage.ts` lets only one storage at a time open a database, among
+ * all tabs of an origin. It uses the Web Locks API, so the browser releases the lock when a tab is
+ * closed, is reloaded or crashes.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
@@ -28,8 +29,9 @@ export async function holdWebLock(
     }
     const options: LockOptions =
       waitMs > 0 ? { signal: AbortSignal.timeout(waitMs) } : { ifAvailable: true }
-    // Rejects after it was granted only when somebody steals the lock; the epoch that each commit
-    // checks notices that.
+    // Once the lock is granted, the request rejects only if somebody steals the lock. `refuse` has
+    // no effect by then. The data is safe all the same: a new opener raises the database's epoch, a
+    // fencing token that makes the old opener's commits fail (`indexeddb-database.ts`).
     locks.request(name, options, hold).catch(refuse)
   })
 }

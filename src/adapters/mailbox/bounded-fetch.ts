@@ -1,4 +1,12 @@
-/** One request to a server that is not trusted: its answer is bounded in size and in time. */
+/**
+ * A `fetch` for a server that is not trusted. `http-mailbox.ts` and `http-album.ts` use it for
+ * their requests to a relay.
+ *
+ * The relay must not be able to fill a member's memory, or to keep her waiting for ever. So the
+ * answer has a size limit, and the request has two deadlines. One catches silence, and is renewed
+ * by each bit of progress. The other is for the whole request, and catches a server that sends a
+ * byte now and then. Both leave time for a very slow link.
+ */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import { hedged } from './hedge.ts'
 import { watchUpload, type AskProgress } from './upload-watch.ts'
@@ -6,10 +14,14 @@ import { watchUpload, type AskProgress } from './upload-watch.ts'
 export interface BoundedRequest {
   readonly url: string
   readonly answerBytesMax: number
-  /** Makes it a POST. */
+  /** With a body the request is a POST, and without one it is a GET. */
   readonly body?: Uint8Array
+  /** Asks the server how much of the body has arrived, to detect a stall (`upload-watch.ts`). */
   readonly askProgress?: AskProgress
-  /** Only for a request that is cheap, and safe to repeat. */
+  /**
+   * True to send copies of the request if its answer is late (`hedge.ts`). Set it only for a
+   * request that is cheap, and safe to repeat.
+   */
   readonly isHedged?: boolean
   /** The longest pause in the body of the answer. */
   readonly pauseMsMax?: number
@@ -21,7 +33,7 @@ export interface BoundedRequest {
 export interface Answer {
   readonly status: number
   readonly headers: Headers
-  /** `undefined` if it is longer than allowed. */
+  /** The body, or `undefined` if it is longer than `answerBytesMax`. */
   readonly body: Uint8Array | undefined
 }
 
@@ -90,7 +102,8 @@ function send({ url, body }: BoundedRequest, signal: AbortSignal): Promise<Respo
   if (body === undefined) return fetch(url, get)
   const post = { ...get, method: 'POST', body: body as Uint8Array<ArrayBuffer> }
   if (body.length > keepaliveBytesMax) return fetch(url, post)
-  // `keepalive` outlives a closing page. Past the page's allowance, it fails like a broken network.
+  // With `keepalive`, the request goes on when the page is closed. If the page has used up its 64
+  // KiB, such a request fails as on a broken network, so a failure is retried without the option.
   return fetch(url, { ...post, keepalive: true }).catch(() => fetch(url, post))
 }
 

@@ -1,16 +1,23 @@
 /**
- * Hedged requests. After a change of network, `fetch` may take a pooled connection that has died in
- * silence. While that one is busy, a copy of the request takes another.
+ * Hedged requests, for `bounded-fetch.ts`: if an answer is late, copies of the request are sent,
+ * and the first answer wins.
  *
- * This serves the callers that have no socket: a first visit, the check of a closed group, and a
- * member whose relay offers none.
+ * Say that Ada's phone goes from Wi-Fi to mobile data. The browser's pool still has a connection
+ * over the Wi-Fi, which is dead, and `fetch` may send her request on it. That connection is now
+ * busy, so a copy of the request takes another one, and gets through.
+ *
+ * This serves the callers that have no WebSocket to the relay: a first visit, the check of a closed
+ * group, and a member whose relay offers no WebSocket.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
-/** When the copies leave. The pool may hold more than one dead connection. */
+/** When each copy is sent, from the start. The pool may hold more than one dead connection. */
 const copiesAfterMs = [1500, 3000, 8000] as const
 
-/** Resolves with the first answer, and aborts the other tries. Only the first try's failure counts. */
+/**
+ * Resolves with the first answer, and aborts the other attempts. It rejects if the original request
+ * fails before any answer has come. The failure of a copy is ignored.
+ */
 export async function hedged(
   send: (signal: AbortSignal) => Promise<Response>,
   signal: AbortSignal,

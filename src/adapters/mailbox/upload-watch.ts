@@ -1,14 +1,21 @@
 /**
- * Detects an upload that has stalled. `fetch` does not tell the progress of an upload, so the
- * server is asked for it.
+ * Detects an upload that has stalled, for `bounded-fetch.ts`. `fetch` does not report the progress
+ * of an upload, so a slow upload looks like a dead one. The watch therefore asks the server from
+ * time to time how many bytes have arrived.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
 const askEveryMs = 10_000
-/** TCP pauses for long on a crowded link, and a new try would begin at the first byte. */
+/**
+ * How long an upload may make no progress. This is generous, because TCP pauses for long on a
+ * crowded link, and a new attempt would begin at the first byte.
+ */
 const pauseMsMax = 60_000
 
-/** How much of the upload the server has now: 0 if it knows of none, `undefined` without an answer. */
+/**
+ * Asks the server how many bytes of the upload it has. Resolves with 0 if the server knows of no
+ * such upload, and with `undefined` if it gives no answer.
+ */
 export type AskProgress = (signal: AbortSignal) => Promise<number | undefined>
 
 export interface UploadWatchOptions {
@@ -19,8 +26,8 @@ export interface UploadWatchOptions {
 }
 
 /**
- * Returns a function that ends the watch. An upload that the server has never seen is not judged,
- * because a proxy may be buffering it.
+ * Starts the watch, and returns a function that ends it. An upload of which the server has not seen
+ * a byte never counts as stalled, because a proxy may be buffering it.
  */
 export function watchUpload(options: UploadWatchOptions): () => void {
   const { clock } = options

@@ -1,10 +1,11 @@
 /**
- * Keep-alive pings. They find out whether a connection is still alive, and keep proxies from
- * closing it.
+ * Keep-alive pings for one connection, which is a session with a peer (`session.ts`) or a WebSocket
+ * to a relay (`relay-socket.ts`). They find out whether the connection is still alive, and keep
+ * proxies from closing it.
  *
  * Whatever arrives proves that the other end is there, so only a silent connection is pinged. How
- * long it may be silent depends on what is at stake: a moment while this end sends on it, and
- * longer while it is idle.
+ * long it may be silent depends on what is at stake. While Ada sends messages to Ben, she pings him
+ * after 2 seconds of silence. While neither sends anything, the first ping comes after 20 seconds.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
@@ -27,7 +28,7 @@ export interface HeartbeatOptions {
   /** Runs a function once, after the events of this turn of the event loop. */
   afterTurn(run: () => void): void
   ping(): void
-  /** The other end counts as gone. */
+  /** Is called when too many pings in a row have had no answer, so the other end counts as gone. */
   silent(): void
 }
 
@@ -48,23 +49,24 @@ export class Heartbeat {
     this.#scheduleCheck(this.#idleMs)
   }
 
-  /** Something arrived. */
+  /** Call this whenever anything arrives from the other end. */
   heard(): void {
     this.#heardMs = this.#options.clock.monotonicMs()
     this.#unanswered = 0
     this.#isDoubted = false
   }
 
-  /** This end sends a message. */
+  /** Call this whenever this end sends a message. It pings if the other end has been silent. */
   sending(): void {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - Math.max(this.#pingedMs, this.#heardMs) < pingEveryMs.busy) return
     this.#pingedMs = nowMs
-    // Deferred, so that the sender gets no close event from inside its call.
+    // The ping is deferred because it may end the connection, and the sender must not get a close
+    // event from inside its own call.
     this.#options.afterTurn(() => this.#ping())
   }
 
-  /** The connection may have died unnoticed. It is pinged fast until it answers. */
+  /** Call this if the connection may have died unnoticed. It is pinged fast until it answers. */
   doubt(): void {
     if (this.#isDoubted) return
     this.#isDoubted = true
@@ -89,7 +91,11 @@ export class Heartbeat {
     if (!this.#isStopped) this.#cancel = this.#options.clock.schedule(ms, () => this.#check())
   }
 
-  /** Pings are counted, not seconds, so that an end that was suspended does not blame the other. */
+  /**
+   * Sends a ping, or gives up after too many. The limit is on pings and not on seconds. If Ada's
+   * laptop sleeps for an hour, it sends no pings meanwhile, and so does not take Ben for gone when
+   * it wakes.
+   */
   #ping(): void {
     if (this.#isStopped) return
     this.#pingedMs = this.#options.clock.monotonicMs()

@@ -1,4 +1,12 @@
-/** Finds the client's address behind a reverse proxy, from `X-Forwarded-For`. */
+/**
+ * Finds the client's address behind a reverse proxy, from `X-Forwarded-For`. Limits for each
+ * address need it, because all connections through a proxy come from the proxy's address.
+ *
+ * Each proxy appends the address that it has seen, but a client can send any beginning of the
+ * header. Say that Ben, at 192.0.2.1, sends a header with Ada's address, 192.0.2.9. The proxy makes
+ * that `192.0.2.9, 192.0.2.1`. So the header is read from its end, and the client is the first
+ * address that is no trusted proxy. That is Ben's, and Ada's is only reported as his `claim`.
+ */
 import { BlockList, isIP } from 'node:net'
 import type { Forwarded } from './forwarded.ts'
 import { hostText } from './ip-addresses.ts'
@@ -6,7 +14,10 @@ import { hostText } from './ip-addresses.ts'
 /** Reads the client's address from the first bytes of a connection that comes from `host`. */
 export type ClientOf = (host: string, firstBytes: Uint8Array) => Forwarded | undefined
 
-/** A proxy sends the head of a request at once, and no head needs more than this. */
+/**
+ * The most bytes that are searched for the header. A proxy sends the head of a request at once, and
+ * no head needs more than this.
+ */
 const headBytesMax = 16_384
 
 /**
@@ -43,9 +54,10 @@ export function amongProxies(proxies: readonly string[]): (address: string) => b
 }
 
 /**
- * Some proxies, such as Azure's Application Gateway, add the client's port: `192.0.2.1:4711` or
- * `[2001:db8::1]:4711`. One that listens for IPv6 too writes `::ffff:192.0.2.1`, by which all
- * visitors with IPv4 would count as one network.
+ * Returns the bare IP address in one entry of the header. Some proxies, such as Azure's Application
+ * Gateway, add the client's port: `192.0.2.1:4711` or `[2001:db8::1]:4711`. A proxy that listens
+ * for IPv6 too writes `::ffff:192.0.2.1`, by which all visitors with IPv4 would count as one
+ * network.
  */
 export function addressOf(hop: string): string {
   return hop

@@ -1,11 +1,17 @@
 /**
- * The congestion window of one WebSocket between a peer and a relay.
+ * The congestion window of one WebSocket between a peer and a relay: how many bytes may be written
+ * and not yet acknowledged. `fair-queue.ts` asks it before it writes.
  *
- * What is written to a socket waits in FIFO buffers, where nothing can overtake it. So only as much
- * is written as the link carries in a moment. The acknowledgements are pongs: the other end answers
- * pings in order, so a pong proves that all bytes before its ping have arrived.
+ * What is written to a socket waits in FIFO buffers, where nothing can overtake it. If a megabyte
+ * for Ada were written at once to a slow link, a short message for Ben would wait behind all of it.
+ * So only as much is written as the link carries in a moment.
  *
- * As in BBR, the window is the measured delivery rate times a multiple of the base round trip.
+ * A WebSocket does not tell what has arrived, so pongs serve as acknowledgements. The other end
+ * answers pings in order, and a pong proves that all bytes before its ping have arrived.
+ *
+ * As in TCP's congestion control BBR, the window is the measured delivery rate times a target
+ * delay. That delay is `queueMs` plus twice the *base round trip*, which is the round trip without
+ * queueing.
  */
 import { chunkBytesMax, cutBytes } from '../../relay-formats/rendezvous.ts'
 
@@ -44,7 +50,7 @@ export class SocketWindow {
     return this.#bytes
   }
 
-  /** The round trip without queueing; 0 until the first pong. */
+  /** The base round trip, or 0 until the first pong. */
   get roundTripMs(): number {
     return this.#baseRoundTrip.tookMs
   }
@@ -54,7 +60,7 @@ export class SocketWindow {
     return Math.min(Math.floor(this.#bytes / 4 / cutBytes) * cutBytes, chunkBytesMax)
   }
 
-  /** What has to cross the link before the next pong can come. */
+  /** The number of bytes that have to cross the link before the next pong can come. */
   get awaitedBytes(): number {
     return (this.#pings[0]?.writtenBytes ?? this.#writtenBytes) - this.#acknowledgedBytes
   }
@@ -75,7 +81,9 @@ export class SocketWindow {
         this.#bytes = Math.min(this.#bytes, windowBytes.first)
       return true
     }
-    // A route that has become longer looks like a queue. Only an empty link tells them apart.
+    // If the route has become longer, the slower pongs look like queueing, and the window stays at
+    // its smallest. Only a ping over an empty link tells the two apart. So the link is left to
+    // drain, and the next ping measures the base round trip anew.
     const mustDrain =
       this.#bytes === windowBytes.min && nowMs - this.#baseRoundTrip.atMs > baseLastsMs
     if (!mustDrain && this.#writtenBytes - this.#acknowledgedBytes < this.#bytes) return true

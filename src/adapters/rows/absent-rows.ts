@@ -1,11 +1,16 @@
 /**
- * Negative lookups by a Bloom filter: tells that a row is absent without asking the engine. A put
- * of a new key would otherwise make two lookups that find nothing.
+ * Tells that a row is absent without asking the database engine, by a Bloom filter of all keys
+ * (`key-filter.ts`). The storages on LevelDB and on IndexedDB both use it. A put of a new key would
+ * otherwise make two lookups that find nothing.
  *
- * A filter of all keys is built by a scan in the background, once such lookups have cost about as
- * much as the scan will. The same rule replaces a filter that has filled up. A row that the filter
- * missed would be read as absent, so a scan counts only if the rows that it found add up to the
- * *accounted bytes*, which are the storage's running total of all keys and values.
+ * A storage opens without a filter. One is built by a scan in the background, once the lookups that
+ * found nothing have cost about as much as the scan will. The same rule replaces a filter that has
+ * filled up.
+ *
+ * The filter must have every key, because a row that it lacks would be read as absent. So the scan
+ * is checked against the *accounted bytes*, the storage's running total of all keys and values. If
+ * that total is 1,000 and the rows that the scan found add up to 990, then the scan has missed a
+ * row, and its filter is thrown away.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { keyFilterBytesMax, keyFilterChangesMax } from '../../dynamo/core/limits.ts'
@@ -50,7 +55,11 @@ export class AbsentRows {
     return this.#filter?.mayHave(key) === false
   }
 
-  /** To be called between commits. Resolves when a scan that was due has ended; never rejects. */
+  /**
+   * Starts a scan if one is due, and otherwise returns `undefined`. The storage must call this
+   * between two commits, while its total matches its rows. The promise resolves when the scan has
+   * ended, and never rejects.
+   */
   refresh(): Promise<void> | undefined {
     if (this.#scan !== undefined || this.#misses < missesMin) return undefined
     const { bytes } = this.#storage.status()
@@ -92,7 +101,7 @@ export class AbsentRows {
     return bytes
   }
 
-  /** The engine was opened again, and may hold other rows. */
+  /** Drops the filter and any scan. An engine that is opened again may hold other rows. */
   clear(): void {
     this.#filter = undefined
     this.#endScan()

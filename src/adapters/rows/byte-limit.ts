@@ -1,6 +1,7 @@
 /**
- * The limit on the bytes of keys and values in a storage. A migration lifts it while it holds old
- * and new rows side by side.
+ * The limit on the bytes of keys and values in a storage on LevelDB or IndexedDB. It can be lifted
+ * for a while. A migration needs that, because it holds old and new rows side by side, and would
+ * otherwise fail in a storage that is nearly full.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { refuseBeyond } from './commit-plan.ts'
@@ -22,6 +23,7 @@ export class ByteLimit {
     return this.#isLifted ? undefined : refuseBeyond(this.bytesMax)(bytes, growth, reserveShare)
   }
 
+  /** Runs `work`. Until it has ended, no write is refused, whoever makes it. */
   async liftedFor(work: () => Promise<void>): Promise<void> {
     this.#isLifted = true
     try {

@@ -1,28 +1,36 @@
 /**
- * What one commit will change: which of its batches fit, and how many bytes the storage holds
- * afterwards.
+ * Works out what one commit will change, before anything is written: which of its batches fit
+ * within the storage's limit, and how many bytes the storage holds afterwards. A *batch* is the
+ * operations of one writer, and several batches can share a commit (`group-commit.ts`). The
+ * storages on LevelDB, on IndexedDB and in memory all plan their commits here.
  *
- * Accounting is exact and costs no scan: the total is a row of its own that every commit rewrites
- * in the same atomic step, and the size of a row that is replaced is looked up first. A row counts
- * the bytes of its key and its value: its *accounted bytes*.
+ * A row counts as the bytes of its key and its value, which are its *accounted bytes*. Their total
+ * is exact and costs no scan. It is stored by each commit in the same atomic step as the rows, and
+ * the size of a row that is replaced is looked up first.
  *
  * A full storage has a *reserve* beyond its limit, for urgent writes such as deletes. A batch's
- * `reserveShare`, from 0 to 1, says how much of that reserve it may use.
+ * `reserveShare`, from 0 to 1, says how much of that reserve it may use. Say that the storage is
+ * exactly at its limit. Ada's new entry has a share of 0, and is refused. Ben's small batch in the
+ * same commit has a share of 1, and is admitted.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { limitReserveBytesMin } from '../../dynamo/core/limits.ts'
 import type { StorageOperation } from '../../dynamo/ports/storage.ts'
 
-/** Where a plan starts from. */
+/** The state of the storage before the commit, and the calls by which a plan asks about it. */
 export interface CommitPlanStart {
   /** Accounted bytes before the commit. */
   readonly bytes: number
-  /** Why the storage may not grow from `bytes` by `growth`, or `undefined` when it may. */
+  /**
+   * Returns the error if the storage may not grow from `bytes` by `growth`, or else `undefined`.
+   */
   readonly refuse: (bytes: number, growth: number, reserveShare: number) => StoreError | undefined
-  /** Accounted bytes of a stored row, 0 when absent. */
+  /**
+   * Returns the accounted bytes of a stored row, or 0 if it is absent. `text` is `toMapKey(key)`.
+   */
   readonly rowBytes: (key: Uint8Array, text: string) => number
-  /** Is told of each row that an admitted batch makes smaller, or deletes. */
+  /** Is called with the freed bytes of each row that an admitted batch shrinks or deletes. */
   readonly freed?: (key: Uint8Array, bytes: number) => void
 }
 
@@ -96,7 +104,10 @@ function bytesAfter(operation: StorageOperation): number {
   return operation.type === 'put' ? operation.key.length + operation.value.length : 0
 }
 
-/** Refuses growth past `bytesMax` with `ERR_QUOTA`. The reserve lies beyond it. */
+/**
+ * Makes a `refuse` function that answers growth past `bytesMax` with `ERR_QUOTA`. The reserve comes
+ * on top of `bytesMax`. It is an eighth of that limit, and at least `limitReserveBytesMin`.
+ */
 export function refuseBeyond(bytesMax: number | undefined): CommitPlanStart['refuse'] {
   return (bytes, growth, reserveShare) => {
     if (bytesMax === undefined) return undefined

@@ -1,13 +1,14 @@
 /**
- * Group commit: while one commit is on its way to the disk, everything that arrives waits and
- * shares the next one.
+ * Group commit (DeWitt et al., SIGMOD 1984), for the storages on LevelDB and on IndexedDB. While
+ * one commit is on its way to the disk, all writes that arrive wait, and share the next commit.
  *
  * Making a write durable costs a flush, whether it carries one row or a thousand. With one commit
- * in flight at a time the number of writes per flush grows by itself with the load, and a single
- * writer waits for nobody. (DeWitt et al., SIGMOD 1984.)
+ * in flight at a time, the number of writes for each flush grows by itself with the load, and a
+ * single writer waits for nobody.
  *
- * Sharing a commit must not mean sharing a failure: when a shared commit fails, its batches are
- * tried again one by one, in their order.
+ * Sharing a commit must not mean sharing a failure. Say that Ada's batch and Ben's are in one
+ * commit, and the engine fails on Ben's. The batches are then tried again one by one, in their
+ * order, so Ada's write succeeds and only Ben gets the error.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import {
@@ -30,13 +31,13 @@ export interface GroupCommitOptions {
    */
   readonly commit: (batches: readonly Batch[]) => Promise<readonly (StoreError | undefined)[]>
   /**
-   * Lets callers that were just answered, or are about to write in the same tick, join the next
-   * commit.
+   * Yields for a moment before each commit. Callers that were just answered, or are about to write
+   * in the same tick, can then join that commit.
    */
   readonly turn: () => Promise<void>
   /**
-   * How many writers are answered before the next `turn`. The default is all. Each continues its
-   * work at once, and hundreds together would be a long task for a page.
+   * How many writers are answered before `turn` is called again. The default is all. A writer
+   * continues its work as soon as it is answered, and hundreds in a row would block a web page.
    */
   readonly answersPerTurn?: number
 }
@@ -59,7 +60,10 @@ export class GroupCommit {
     this.#options = options
   }
 
-  /** Resolves once `batch` is durable. */
+  /**
+   * Queues `batch`, and resolves once it is durable. Rejects with `ERR_OVERLOADED` if too many
+   * bytes are waiting already.
+   */
   write(batch: Batch): Promise<void> {
     const bytes = batchBytes(batch)
     if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > commitQueueBytesMax)

@@ -1,14 +1,19 @@
 /**
- * Sizes of rows that were lately read or written, so that accounting need not look them up again.
- * The store above reads a record before it writes it, so nearly every write finds its row here.
+ * A cache of the sizes of rows that were lately read or written. A storage keeps an exact total of
+ * its bytes, so a commit needs the old size of each row that it replaces (`commit-plan.ts`). The
+ * store above reads a record before it writes it, so nearly every write finds that size here, and
+ * needs no lookup on the disk.
  *
- * Two generations instead of a queue: when the young one is full it becomes the old one, and what
- * was in the old one is forgotten. Removing the first entry of a large `Map` again and again walks
- * over all the entries removed before it.
+ * The cache evicts by generations. New entries go into the young map. When that is full, it becomes
+ * the old map, and the previous old map is dropped. One `Map` as a queue would be slow: removing
+ * its first entry again and again walks over all the entries that were removed before.
  */
 import { rowSizesMax } from '../../dynamo/core/limits.ts'
 
-/** A bounded map from key texts to accounted bytes, 0 for absent rows. */
+/**
+ * A bounded map from a row's key as a string (`toMapKey`) to the bytes of its key and value. A size
+ * of 0 means that the row is known to be absent.
+ */
 export class RowSizes {
   #young = new Map<string, number>()
   #old = new Map<string, number>()
@@ -19,12 +24,12 @@ export class RowSizes {
     this.#rowsMax = rowsMax
   }
 
-  /** Accounted bytes of a row, or `undefined` when not remembered. */
+  /** Returns the size of a row, or `undefined` if the cache does not know it. */
   get(text: string): number | undefined {
     return this.#young.get(text) ?? this.#old.get(text)
   }
 
-  /** Remembers what a row counts from now on. */
+  /** Stores the present size of a row. */
   set(text: string, bytes: number): void {
     this.#young.set(text, bytes)
     if (this.#young.size < this.#rowsMax / 2) return
@@ -33,8 +38,8 @@ export class RowSizes {
   }
 
   /**
-   * A commit has changed these rows. Only those that were looked up are remembered: most new rows
-   * are never written again.
+   * Takes the new sizes of the rows that a commit has changed. It updates only the rows that are in
+   * the cache already, because most new rows are never written again.
    */
   committed(sizes: ReadonlyMap<string, number>): void {
     sizes.forEach((bytes, text) => {
