@@ -2,13 +2,17 @@
  * Time to live: deletes values whose `expiresAt` has come. A timer starts a *sweep*, which scans an
  * index of the keys by their expiry. Of a key's owners, the first reachable server does the delete.
  *
- * One wrong clock must not delete data, so that owner waits for the *agreed* time: the time that
- * has come for most servers. Among browsers alone, it must have come for most of the members that
- * are online, and for two at least (`dynamo/protocol/membership/server-clocks.ts`).
+ * One wrong clock must not delete data. Say that Ada stores a value until Friday, and on Monday
+ * somebody sets one server's date a week ahead. That server must not delete the value. So it waits
+ * for the *agreed* time: the time that has come for most servers. Among browsers alone, the time
+ * must have come for most of the members that are online, and for two at least
+ * (`dynamo/protocol/membership/server-clocks.ts`). The only server of a cluster has nobody to ask,
+ * and uses `earlier-start.ts`.
  *
- * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their
- * clocks say, watchers are told, a clock that is set back revives nothing, and the tombstone is
- * reaped like any other. Readers do not wait for it (`dynamo/core/versions/overdue.ts`).
+ * An expiry is an ordinary delete, which is written once all siblings of the key are due. So all
+ * peers agree on it whatever their clocks say, watchers are told, a clock that is set back revives
+ * nothing, and the tombstone is garbage-collected like any other. Reads do not wait for that
+ * delete: they hide an expired value by themselves (`dynamo/core/versions/overdue.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -42,7 +46,7 @@ type ExpiryDependencies = Pick<
 export class Expiry {
   readonly #dependencies: ExpiryDependencies
   readonly #startedWallMs: number
-  /** The trusted wall time less the monotonic time. */
+  /** The trusted wall time minus the monotonic time. It changes when the wall clock is set. */
   #offsetMs: number
   /** The monotonic time at which a jump ahead was first seen, while that jump is distrusted. */
   #jumpedAtMs: number | undefined
@@ -62,13 +66,18 @@ export class Expiry {
     this.#offsetMs = dependencies.clock.wallMs() - dependencies.clock.monotonicMs()
   }
 
-  /** Looks for the values of earlier runs, once the other owners have had time to connect. */
+  /**
+   * Schedules the first sweep after a start, a little later if other members have yet to connect.
+   */
   resume(): void {
     this.#wakeAt(
       this.#trustedNowMs() + (this.#dependencies.ringPeer.view.size > 1 ? expiryMs.retry : 0)
     )
   }
 
+  /**
+   * Call when the replica has stored a record. Moves the next sweep up if the record expires first.
+   */
   stored(record: StoredRecord): void {
     const atMs = recordExpiryMs(record)
     if (atMs !== undefined && atMs < this.#dueMs) this.#wakeAt(atMs)
@@ -204,8 +213,10 @@ export class Expiry {
   }
 
   /**
-   * The only server has no other clock to agree with. Just after its start, its clock must fit an
-   * earlier start, or the times at which the value was written.
+   * True if the value may be deleted: its time is agreed, or an earlier start confirms it. The only
+   * server of a cluster may have neither just after its start. It then also trusts its clock if no
+   * sibling was written more than `plausibleStepMs` before that start. A clock that is far ahead
+   * would make the siblings look older.
    */
   #isCertainlyDue({ siblings }: StoredRecord, atMs: number): boolean {
     const isRecent = siblings.every(

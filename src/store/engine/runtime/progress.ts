@@ -2,11 +2,11 @@
  * Helpers for idle timeouts, which count from the last sign of progress, and not from the start of
  * the work.
  *
- * A fixed timeout cannot tell slow from dead. Ada's old phone may need a minute to start a large
- * store, and must not be given up while it advances. Ben's tab hangs, and should be given up after
- * a few seconds. So a wait goes on for as long as the work reports progress (`whileAdvancing`).
- * `observedClock` gets such reports from work that makes none itself, and `commitAllowanceMs`
- * covers a disk's commit, which reports nothing.
+ * A fixed timeout cannot tell slow from dead. Say that Ada and Ben both call `stop()` while writes
+ * are still open. Her old phone stores them slowly, and must not be given up while it advances. His
+ * disk hangs, and must not keep `stop()` waiting for ever. So such a wait goes on for as long as
+ * the work reports progress (`whileAdvancing`). `observedClock` gets signs of life from work that
+ * gives none itself, and `commitAllowanceMs` covers a disk's commit, which reports nothing.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { atMost } from '../../support/wait.ts'

@@ -29,8 +29,9 @@ export const checkpointRow = rowCodec('the checkpoint of a mailbox', {
 export const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
 
 /**
- * A checkpoint's name with this suffix names a second row, which has the newest settled segment
- * (`people/receipts.ts`).
+ * A checkpoint's name with this suffix names a second row, which has the name of the newest
+ * *settled* segment. `groups/people/edits/uploaded-entries.ts` explains that term, and reads the
+ * row.
  */
 export const settledSuffix = '-settled'
 

@@ -1,17 +1,20 @@
 /**
- * Optimistic updates: the edits that this tab has made and its mirrors may not have yet. They let
- * the screen change in the same frame as the user's click. There is one rule: a live value shows
- * the last edit of an entry in place of the mirror's item, until the mirror has that edit or the
- * edit has failed.
+ * Optimistic updates: the edits that this tab has made, and that its copies of the data may not
+ * have yet. They let the screen change in the same frame as the user's click. Such a copy of a
+ * watched range is a *mirror* (`mirror.ts`), and a *live value* is an observable that shows a
+ * mirror to the app.
  *
- * A mirror has an edit when it gets a sibling with the edit's request id. A delete leaves no such
- * sibling, and neither does a write that is superseded at once. So after the call has succeeded,
- * the mirrors are asked to catch up, and only then is the edit removed. Otherwise a deleted entry
- * would come back for a moment.
+ * There is one rule: a live value shows the last edit of an entry in place of the mirror's item,
+ * until the mirror has that edit or the edit has failed.
  *
- * A *mirror* is this tab's copy of a watched range (`mirror.ts`). A *live value* is an observable
- * that shows a mirror to the app. An edit is *final* once the value that it will write is known. A
- * *name* is an item's name within its mirror, and is empty in the mirror of a single key.
+ * The hard part is to know when the mirror has it. Usually the mirror gets a sibling with the
+ * edit's request id. But a delete leaves no such sibling, and neither does a write that is
+ * superseded at once. Say that Ada deletes "milk", and her call succeeds before the mirror hears of
+ * it. If her edit were removed then, "milk" would come back for a moment. So after a call has
+ * succeeded, the mirrors are asked to catch up, and only then is the edit removed.
+ *
+ * An edit is *final* once the value that it will write is known. A *name* is an item's key within
+ * its mirror, as a string, and is empty in the mirror of a single key.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -34,7 +37,7 @@ type RemovesToo = (other: PendingEdit, isEarlier: boolean) => boolean
 /** What a live value shows of an entry. */
 export interface ShownEntry {
   readonly siblings: Siblings
-  /** The edit that they come from, unless they are the mirror's. */
+  /** The pending edit that `siblings` come from, or `undefined` if they are the mirror's. */
   readonly edit: PendingEdit | undefined
   /** False if the entry is not known, or the result of an earlier edit of it is not final yet. */
   readonly isKnown: boolean
@@ -227,7 +230,9 @@ export class PendingEdits {
       for (const reader of mirror.readers) if (reader.showsEdits) reader.showEdit(name)
   }
 
-  /** A mirror has got this item. If it has an edit, it also has those before it. */
+  /**
+   * Call when a mirror has got an item. If it has an edit, it also has the edits before that one.
+   */
   onItem(mirror: Mirror, key: string, item: ViewItem): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
@@ -237,8 +242,10 @@ export class PendingEdits {
   }
 
   /**
-   * A new mirror will have the edits that another one has had. It may never see their request ids,
-   * because another tab's edit may have superseded them, and they must not hide that edit.
+   * Marks the edits that some mirror has received as received by a new mirror too. Say that Ada's
+   * edit has arrived, her other tab has overwritten it, and she then opens a new list. That list's
+   * mirror will never see the request id of her first edit, which would otherwise hide the newer
+   * value.
    */
   onNewMirror(mirror: Mirror): void {
     for (const queue of this.#queues.values())
@@ -321,7 +328,7 @@ export function hasValue(siblings: Siblings): boolean {
   return siblings.some(({ value }) => value !== undefined)
 }
 
-/** False for an item beyond the end of a window. */
+/** False for an item beyond the mirror's limit, of which the mirror knows nothing. */
 function isLoadedIn(mirror: Mirror, name: string): boolean {
   return mirror.subject.order.isBefore(name, mirror.endCursor(Infinity))
 }

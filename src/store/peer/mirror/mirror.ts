@@ -1,8 +1,12 @@
 /**
- * A *mirror* is this tab's copy of one watched range of a list, or of one key (its *subject*, see
- * `subjects.ts`). The running peer, which may be in another tab, keeps it up to date by one stream
- * of *patches*, however many readers it has. The mirror holds as many items as the largest limit
- * among its readers.
+ * A *mirror* is this tab's in-memory copy of watched data: one range of a list, or one key. That
+ * data is the mirror's *subject* (`subjects.ts`). `mirrors.ts` keeps the tab's mirrors.
+ *
+ * The running peer, which may be in another tab, keeps a mirror up to date by a stream of
+ * *patches*, which are messages with the items that have changed (`sync/watch/patches.ts`). All
+ * *readers* of a subject, which are watches and observables (*live values*), share one mirror and
+ * one stream. Say that one component shows the first 20 tasks, and another the first 100. The
+ * mirror then holds 100 tasks, and shrinks to 20 when the second component goes.
  */
 import { toHex, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { Context } from '../../api/keys.ts'
@@ -19,9 +23,9 @@ export interface MirrorReader {
   readonly limit: number
   /** True for a live value, which shows this tab's edits before the running peer has them. */
   readonly showsEdits: boolean
-  /** True between two slices of a large change. */
+  /** True while the reader has paused in decoding a large change, to let the page draw. */
   readonly isBusy: boolean
-  /** An item has changed. More may follow before `refresh`. */
+  /** Marks an item as changed. More items may follow before `refresh` is called. */
   touch(name: string): void
   refresh(): void
   /** This tab's edits of an item have changed, which is to be shown at once. */
@@ -122,7 +126,7 @@ export class Mirror {
     else shrink()
   }
 
-  /** The cursor up to which a reader with this limit sees the range. */
+  /** Returns the position at which a reader with this limit stops seeing the range. */
   endCursor(limit: number): string {
     const { order } = this.subject
     const { names } = this.items
@@ -189,7 +193,7 @@ export class Mirror {
     }
   }
 
-  /** Items that the new listing lacks are removed at its end. */
+  /** Begins a run of patches that sends all items anew. `#publish` removes those that it lacks. */
   #beginListing(): void {
     this.#listing++
     this.#isListing = true
@@ -214,7 +218,7 @@ export class Mirror {
   }
 
   #touch(name: string): void {
-    // Readers take the first listing as a whole.
+    // Before the first complete change, readers need no single names: they will read all items.
     if (this.state !== undefined) for (const reader of this.readers) reader.touch(name)
   }
 

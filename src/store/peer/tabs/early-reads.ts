@@ -1,7 +1,14 @@
 /**
- * Answers a page's first reads straight from the database, while no tab runs the peer yet. It shows
- * the stored copies, with the unsent writes of the outbox on top. Results say `from: 'kept'`, which
- * means that no owner was asked. Nothing is written.
+ * Answers a page's first reads straight from the database, while no tab runs the peer yet. So when
+ * Ada opens the app, she sees yesterday's tasks before the peer's code has even loaded.
+ *
+ * An *early read* shows the stored copies, with the device's unsent writes (its *outbox*) on top.
+ * Its result says `from: 'kept'`, which means that no owner was asked. What a running peer would
+ * know, such as the members and the keys that it may read, comes from the startup cache
+ * (`last-run.ts`).
+ *
+ * Nothing is written here. A read that cannot be answered gives `undefined`, and the tab then
+ * leaves it to the peer.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { grantsList, grantsOverKey } from '../../../dynamo/core/members/grant-lookup.ts'
@@ -35,8 +42,8 @@ import { patchMax, readerOf, type KeyPatch, type RangePatch } from '../../sync/w
 import type { LastRun } from './last-run.ts'
 
 /**
- * The watch itself begins only after the early read. So a longer list is shown up to here, and the
- * peer brings the rest.
+ * The most items that an early read gives to a watch. The real watch begins only after the early
+ * read, so a longer list is cut off here, and the peer brings the rest.
  */
 const earlyItemsMax = 20_000
 
@@ -72,7 +79,7 @@ export class EarlyReads {
    */
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
-  /** A first visit has a view of its own (`first-visit.ts`). */
+  /** `viewOf` is for a first visit, which has no database to read from (`first-visit.ts`). */
   constructor(
     { rows, clock, loadOutbox }: EarlyDependencies,
     run: LastRun,

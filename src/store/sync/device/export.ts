@@ -1,9 +1,15 @@
 /**
- * Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state,
- * so no restore can reuse an identity or a counter.
+ * Writes the backup that `peer.export()` streams, in the format of `backup-format.ts`. `import.ts`
+ * reads it back.
  *
- * A *grave* is the record that outlasts a garbage-collected tombstone, so that the deleted value is
- * not resurrected.
+ * A backup has the device's data from three places: the unsent writes of its outbox, its replica if
+ * it has one, and its offline cache. It also has the revocations, and the *graves*. A grave is the
+ * small record that outlasts a garbage-collected tombstone, so that a deleted value is not
+ * resurrected.
+ *
+ * A backup has nothing of the peer's own state, such as its key pair or its counters. So if Ada
+ * imports hers on a second device, the two devices cannot end up with one identity, or give the
+ * same version to different writes.
  */
 import { backupBlockBytes, backupBlockCopiesMax } from '../../../dynamo/core/limits.ts'
 import { nextStamp } from '../../../dynamo/core/versions/causal-context.ts'
@@ -52,8 +58,8 @@ export async function* exportBackup(
   const writer = new BackupWriter()
   await cache.load()
   const copies = protocol.keys + cache.size + outbox.entries.undelivered().length
-  // A peer is *closed* after a long absence. It has missed deletes, so its backup gets the cluster
-  // time 0, which marks it as stale.
+  // A peer that was away for long is *closed*: it has missed deletes. Its backup gets the cluster
+  // time 0, so that an import treats it as stale.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({
     // Each link of a group has a cluster of its own, and a backup must outlast a replaced link.
@@ -136,7 +142,9 @@ async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEn
       .flatMap(name => entries.of(name))
       .filter(entry => !deliveredBefore.has(entry))
     const copies = unsent.map(entry => ({ key: entry.key, record: recordOf(run, entry) }))
-    // The next run must know every dot that a backup has.
+    // The outbox must have stored these dots before the backup contains them. Otherwise a reload
+    // would forget them, and later writes would not supersede the exported ones
+    // (`../outbox/backup-dots.ts`).
     await dotsStored
     for (const { key, record } of copies) yield* partsOf(run, key, record, 'unsent')
   }

@@ -1,15 +1,19 @@
 /**
- * Reads a backup into the cluster. Each copy is merged here with a hint for every other owner, and
- * hinted handoff does the rest. No dot is minted, so whatever superseded a value since still
- * supersedes it. So does a delete that was reaped, while the owners have its grave: see
- * `ImportOptions.stale`.
+ * Implements `peer.import()`: reads a backup into the cluster. Each record is merged on this peer,
+ * with a hint for every other owner, and hinted handoff delivers it to them.
  *
- * To *reap* is to garbage-collect a tombstone. A *grave* is the record that then remains of it.
+ * An import is a merge, and makes no new versions. Say that Monday's backup has Ada's "milk", and
+ * Ben replaced it with "tea" on Tuesday. After an import on Wednesday, "tea" still supersedes
+ * "milk". If Ben deleted "milk", his tombstone supersedes it too. Once the owners have
+ * garbage-collected (*reaped*) that tombstone, only its *grave* can do so, a small record that
+ * remains of it.
  *
- * The option `stale` says what to do with a backup that is so old that later deletes may have been
- * reaped. Without it, such a backup is refused. `'merge'` imports it and keeps the deletes that the
- * graves remember, `'restore'` brings those values back too, and `'skip'` takes only its unsent
- * writes.
+ * So a backup is *stale* if it is so old that later deletes may have been reaped. It is refused,
+ * unless the option `stale` says what to do:
+ *
+ * - `'merge'` imports it, and keeps the deletes that the graves remember.
+ * - `'restore'` brings those deleted values back too.
+ * - `'skip'` takes only its unsent writes.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { transferHintsMax } from '../../../dynamo/core/limits.ts'
@@ -158,8 +162,10 @@ function checkHead(
 }
 
 /**
- * Leaves out the entries that could bring deleted values back. A cached copy may be of any age. But
- * if its values are young, any delete of them is younger, and has not been reaped.
+ * Leaves out the entries that could bring deleted values back. Unsent writes are always taken, and
+ * an old backup gives nothing else. A young backup also gives its replica's copies. Its cached
+ * copies may be of any age, so one is taken only if its values were written recently: any delete of
+ * them is more recent still, and has not been reaped.
  */
 function withoutStale(
   dependencies: Run,

@@ -1,10 +1,14 @@
 /**
- * A list's change feed as an async iterator, inside the running peer. The protocol's follower does
- * the work (`dynamo/protocol/feed/follower.ts`). This file begins another one after a lost storage,
- * and leaves out pages that say nothing new.
+ * A list's change feed as an async iterator of pages, for readers inside the running peer. The
+ * protocol's *follower* fetches the pages from an owner of the list
+ * (`dynamo/protocol/feed/follower.ts`). This file adds two things.
  *
- * A *run* is the peer's engine on one opened storage, and a lost storage starts another. A *reset*
- * is a full listing of the list, which a feed without a usable cursor begins with.
+ * 1. It leaves out pages that tell the reader nothing new.
+ * 2. It survives the loss of the peer's storage. The peer then opens the storage again and restarts
+ *    its engine, which the code calls a new *run*. The reader gets an empty page that is not
+ *    current, and the feed goes on from the same position with a follower of the new run.
+ *
+ * A *reset* is a full listing of the list. A feed begins with one if it has no usable cursor.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -143,8 +147,9 @@ class Feed implements ListFeed {
   /** Notes the page's position, and yields the page unless it tells the reader nothing new. */
   *#yieldIfNew(followed: FollowedPage): Generator<FeedPage> {
     const { items, cursor, last, reset, isCurrent } = followed
-    // A reset first gives the reader an empty cursor to save. If the reader crashes during the
-    // reset, it must not come back with its old cursor.
+    // Before a reset, the reader gets a page with an empty cursor to save. Say that Ada's job
+    // crashes half-way through the reset. With its old cursor it might go on as if its half-filled
+    // copy were whole. With the empty one it begins the reset again.
     if (reset && this.#lastPage.cursor.length > 0)
       yield* this.#yieldIfNew({ ...notCurrent, ...beforeReset })
     const previous = this.#lastPage

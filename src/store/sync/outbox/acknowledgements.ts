@@ -1,12 +1,19 @@
 /**
- * Handles the owners' acknowledgement of an outbox entry. The entry gets a *receipt*, with the dot
- * and the times that the coordinator has assigned. Its callers get their answer. Later entries of
- * its key add that dot to their contexts, so that they supersede the write.
+ * Handles the acknowledgement of a write in the *outbox*, the device's queue of unsent writes.
+ * `apply` does four things with the write's entry:
  *
- * The entry becomes `delivered`, or `held` while only other devices have it and a server is still
- * to get it (`entry-state.ts`). A *repetition* is an attempt whose write the owners had already.
- * A *retained* entry stays in the outbox after its delivery, so that it can be sent again if the
- * servers lose it. A *direct* write was sent without waiting in the outbox.
+ * 1. It gives the entry a *receipt*, with the dot (the write's event in the version vector) and the
+ *    times that the coordinator has assigned.
+ * 2. It moves the entry to the stage `delivered`. If only other devices have the write, and a
+ *    server is still to get it, the stage is `held` (`entry-state.ts`).
+ * 3. It resolves the calls that wait for the entry.
+ * 4. It passes the dot on. Say that Ada changed "milk" to "tea" while "milk" was on its way. The
+ *    entry of "tea" could not know that dot, and now adds it to its context, so that it supersedes
+ *    "milk".
+ *
+ * A *repetition* is an attempt whose write the owners had already. A *retained* entry stays in the
+ * outbox after its delivery, so that it can be sent again if the servers lose it. A *direct* write
+ * was sent without waiting in the outbox.
  */
 import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -23,8 +30,10 @@ import { isProvisional } from './provisional-actor.ts'
 import { stampReceipt } from './retention.ts'
 
 /**
- * A *step* is a write that the servers must validate by itself (`coalescing.ts`). A restored server
- * must validate the steps one by one again, so each stays in the outbox after its delivery.
+ * True for a delivered *step*, which is a write that the servers must validate by itself, and not
+ * coalesced with the next (`coalescing.ts`). Say that Ben adds a report as a draft, and then hands
+ * it in. A server that was restored from a backup must see both writes again, in that order. So a
+ * step stays in the outbox even when a later write has superseded it.
  */
 const isRetainedStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
   endsStep && stage === 'delivered' && receipt?.isRetained === true

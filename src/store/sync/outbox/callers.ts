@@ -1,13 +1,18 @@
 /**
- * The calls that wait for entries of the outbox.
+ * Decides when a write call resolves or fails, while its write is in the *outbox*, the device's
+ * queue of unsent writes. A write there is an *entry*, and its *row* is its form on the disk.
  *
- * A call resolves with the owners' acknowledgement. If that does not come, it resolves as stored on
- * this device, once its row is written: at once where the device knows that it is offline, and
- * otherwise when an attempt fails, when no peer is reached after a second, or at the latest when
- * half of its time is over. A call with `until: 'saved here'` waits for its row alone.
+ * Online, Ada's put resolves with the acknowledgement of the key's owners. In a tunnel none comes,
+ * and her app must not hang. So once the row is on the disk, the call also resolves, as "stored on
+ * this device", at the first of these moments:
  *
- * An *entry* is a write in the outbox, and its *row* is its form on the disk. A later write of the
- * same key may replace an entry, and then takes its callers over.
+ * - at once, if the device knows that it is offline, or the call has `until: 'saved here'`;
+ * - when an attempt to send the write fails;
+ * - after a second, if no peer is reached;
+ * - when half of the call's timeout is over.
+ *
+ * A later write of the same key may replace an entry. If Ada types "m" and then "mi", both calls
+ * may end up waiting for the entry of "mi" (`transfer`).
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -27,7 +32,7 @@ const checkEveryMs = 50
 
 /** One call that waits for its write. */
 export class Caller {
-  /** The entry that has its write: its own, or one that has replaced that. */
+  /** The entry that carries this call's write: the original one, or a later one in its place. */
   entry: OutboxEntry
   readonly request: RequestId
   readonly options: CheckedRequestOptions
@@ -169,7 +174,9 @@ export class Callers {
     for (const caller of callers) this.#answerIfDue(caller)
   }
 
-  /** Takes the entry's callers out, to be answered by whoever takes them. */
+  /**
+   * Removes the entry's callers and returns them. Whoever calls this must resolve or reject each.
+   */
   take(entry: OutboxEntry): readonly Caller[] {
     const callers = this.of(entry)
     this.#byEntry.delete(entry.number)
@@ -283,8 +290,8 @@ export class Callers {
   }
 
   /**
-   * Rejects a call that was aborted or has timed out. Its write may be stored already, so it goes
-   * on.
+   * Rejects a call that was aborted or has timed out. The write is not withdrawn, because it may be
+   * stored already.
    */
   #rejectAndKeepWrite(caller: Caller, error: StoreError): void {
     if (caller.isAnswered) return

@@ -1,15 +1,22 @@
 /**
- * The confirmed state of watched keys in memory, and what is shown of each.
+ * The state of a watch's keys in memory: what the owners have confirmed of each, and what callers
+ * see. `key-watch.ts` uses it for one key, and the watch of a list for all its items.
  *
- * A watch has one *source*: the feed of its list, or the reads of its key. A record from the source
- * replaces the one here, unless the user would then lose a write that was on the screen. The owner
- * that sent the record may just lag. But it may also be right: a write can be lost, and a delete
- * leaves no trace once its tombstone is reaped. So the write stays for now, and the key is a
- * *mismatch* until `mismatches.ts` has asked the other owners.
+ * A watch has one *source*: the change feed of its list, or the reads of its key. Normally a record
+ * from the source replaces the one here. The exception is a record that lacks a write which is on
+ * the screen. Say that Ada's "milk" was acknowledged, and the source then sends the key without it.
+ * There are three explanations:
  *
- * Each item has three records: `sourceRecord` is what the source sent last, `record` is the
- * confirmed state that results, and `shown` is what callers see, with this device's own writes on
- * top. A tombstone is *reaped* when the owners garbage-collect it.
+ * - The owner that sent the record lags behind.
+ * - The write was lost.
+ * - Ben has deleted it, and the owners have garbage-collected (*reaped*) his tombstone.
+ *
+ * So a recent write stays on the screen for now, and the key is a *mismatch* until `mismatches.ts`
+ * has asked the other owners.
+ *
+ * Each item therefore has three records. `sourceRecord` is what the source sent last. `record` is
+ * the *confirmed state* that results. `shown` is what callers see: that state, with this device's
+ * own writes on top.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
@@ -53,14 +60,14 @@ class MutableItem implements WatchedItem {
   dropped: StoredRecord | undefined
   /** What `sourceRecord` adds to the checksum. */
   checksum = 0
-  /** When it is queued to be looked at again. */
+  /** The wall time at which `#show` is to run for it again, as when its value expires. */
   reviewAtMs = Infinity
 
   constructor(name: string) {
     this.name = name
   }
 
-  /** Made when it is needed: an array of bytes takes several times the memory of a name. */
+  /** The key is computed on demand, because bytes take several times the memory of a string. */
   get key(): Uint8Array {
     return fromMapKey(this.name)
   }
@@ -69,8 +76,8 @@ class MutableItem implements WatchedItem {
 export interface WatchedItemsDependencies {
   readonly peer: WatchedPeer
   /**
-   * True drops keys that are absent, or were deleted so long ago that no owner can have their
-   * values. A list does that, or it would keep every item that it ever had.
+   * If true, keys leave memory when they are absent, or were deleted so long ago that no owner can
+   * have their values. The watch of a list sets this, or it would keep every item that it ever had.
    */
   readonly dropsAbsentKeys: boolean
   /** Called when what is shown of a key has changed. */
@@ -112,7 +119,7 @@ export class WatchedItems {
       if (item.sourceRecord !== undefined) this.#setSourceRecord(item, item.sourceRecord)
   }
 
-  /** Takes what is on the disk, unless an owner has answered meanwhile. */
+  /** Adds an item as it is cached on the disk, unless the source has sent that item meanwhile. */
   load({ key, record, learnedMs }: Confirmed): WatchedItem {
     const item = this.#itemOf(key)
     if (item.sourceRecord !== undefined) return item
@@ -274,8 +281,9 @@ export class WatchedItems {
   }
 
   /**
-   * When a value may next become overdue, by this device's clock. One that is hidden already comes
-   * back if that clock proves wrong.
+   * Returns the wall time at which to check again whether a value has expired. A value that is
+   * hidden as expired is checked regularly too, since it comes back if this device's clock proves
+   * wrong.
    */
   #expiryMs(record: WholeRecord, shown: WholeRecord): number {
     const { clock, protocol } = this.#dependencies.peer.run

@@ -15,7 +15,7 @@ import { backoffMs } from '../../../../dynamo/core/backoff.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { ForwardingDependencies } from './role.ts'
 
-/** So many puts of this time or more begin a trial. */
+/** A trial begins after `count` puts that have each taken `ms` or longer. */
 const slowPuts = { count: 3, ms: 250 } as const
 /** A smaller difference between two round trips is noise. */
 const noiseMs = 50
@@ -29,7 +29,7 @@ const comparisonBackoff = { firstMs: 30_000, longestMs: 600_000 } as const
 
 export interface Gateways {
   readonly reachable: readonly PeerId[]
-  /** A server beside the first gateway, which is dialled if need be. */
+  /** Returns a second server to compare the gateway with, and dials it if need be. */
   callRival(): PeerId | undefined
   dismissRival(): void
 }
@@ -75,9 +75,12 @@ export class GatewayTrial {
 
   /**
    * Pings the gateway, and goes on to the comparison only if the gateway may be at fault. A put
-   * crosses the client's link as often as a ping does, and the gateway's link twice as often. So if
-   * the ping takes nearly as long as the put, the client's own link is slow. If it is quick, the
-   * ring is.
+   * crosses the client's link as often as a ping does, and the gateway's link twice as often. Say
+   * that a put has taken 1,000 ms:
+   *
+   * - The ping takes over 700 ms. The client's own link is slow, and another server would not help.
+   * - The ping takes under 200 ms. The gateway is quick, so the time is lost elsewhere in the ring.
+   * - The ping is in between. The gateway's link may be slow, so a rival is worth trying.
    */
   #examine(gateway: PeerId, putMs: number): void {
     const { handlers, ringPeer } = this.#dependencies
@@ -98,6 +101,7 @@ export class GatewayTrial {
     })
   }
 
+  /** Races the gateway against a rival, and disconnects from the gateway if it clearly loses. */
   #compare(gateway: PeerId): void {
     const { network, handlers, ringPeer } = this.#dependencies
     const rival = this.#gateways.callRival()
