@@ -1,6 +1,7 @@
 /**
- * The addresses that a peer tells others, out of all that libp2p listens on: the best few, each
- * with the peer id.
+ * Chooses the addresses that a peer publishes for others to dial, for `mesh.ts`. libp2p reports
+ * every address that it listens on, but a member's record holds only `memberAddressesMax` of them.
+ * So the most useful ones are kept, and each gets the peer's id at its end.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { addressBytesMax, memberAddressesMax } from '../../dynamo/core/limits.ts'
@@ -14,8 +15,9 @@ import {
 } from './addresses.ts'
 
 /**
- * Addresses of `self` for others to dial, best first; public before private, and one of each kind
- * per relay.
+ * Returns the addresses of `self` for others to dial, best first. Public addresses come before
+ * private ones. Through each relay, at most one address for WebRTC and one relayed address are
+ * kept.
  */
 export function ownAddresses(self: PeerId, texts: readonly string[]): readonly string[] {
   const parsed = texts
@@ -35,9 +37,9 @@ export function ownAddresses(self: PeerId, texts: readonly string[]): readonly s
 
 /**
  * Orders addresses so that the most useful survive the limit, since a host with containers has more
- * than a member's record holds. The transports alternate, because a page cannot dial TCP. Within a
- * transport, 172.16.0.0/12 comes after the other private ranges, because Docker takes its networks
- * from there.
+ * than a member's record holds. The transports alternate: a web page cannot dial TCP, so many TCP
+ * addresses must not push out the WebSocket's. Within a transport, 172.16.0.0/12 comes after the
+ * other private ranges, because Docker takes its networks from there.
  */
 function inOrderOfNeed(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
   const rank = (address: ParsedAddress): number =>
@@ -57,8 +59,9 @@ function inOrderOfNeed(addresses: readonly ParsedAddress[]): readonly ParsedAddr
 }
 
 /**
- * The addresses to announce, each without the peer id at its end if that is not `self`: a peer on a
- * new disk has a new id.
+ * Returns the addresses of the option `announce`, and strips any id of another peer from their
+ * ends, with a warning. Say that an operator has written her server's id into the option, and later
+ * gives the server a new disk. The server now has a new id, and the old one would lead nowhere.
  */
 export function announcedAddresses(
   self: PeerId,

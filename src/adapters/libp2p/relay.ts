@@ -1,10 +1,13 @@
 /**
- * Reservations at relays: how a tab, which nobody can dial, becomes reachable.
+ * Keeps this peer's reservations at libp2p's circuit relays. A tab cannot be dialled. With a
+ * *reservation*, a relay agrees to forward connections to it, and so the tab becomes reachable.
  *
- * Every directly connected peer that offers to relay is asked, up to a bound. A reservation lasts
- * as long as the connection. libp2p never asks a relay again that was away, or whose second
- * connection is the one that stays; so what is reserved is reviewed here whenever a connection
- * comes or goes, and from time to time.
+ * Every directly connected peer that offers to relay is asked, until there are
+ * `relayReservationsMax` reservations. A reservation lasts as long as the connection to its relay.
+ *
+ * libp2p cannot be left to do this. It never asks a relay again that has been away, or to which
+ * there were two connections of which only the second has stayed. So the reservations are reviewed
+ * here whenever a connection comes or goes, and from time to time.
  */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -16,6 +19,7 @@ import { dialDelayMs, redialBackoff } from './dialling/backoff.ts'
 export interface RelayOptions {
   readonly clock: Clock
   readonly logger: Logger | undefined
+  /** Returns a random number from 0 to 1, for the jitter of retries. */
   fraction(): number
   /** Asks the connected relay at `address` for a reservation and listens through it. */
   reserve(peer: PeerId, address: string): Promise<void>
@@ -23,8 +27,8 @@ export interface RelayOptions {
   /** True while there is a direct connection to the peer. */
   isConnected(peer: PeerId): boolean
   /**
-   * True while a connection to the peer has no address that others could use: libp2p would make it
-   * part of the reservation, and fail.
+   * True while a connection to the peer has no address that others could dial. libp2p would make
+   * that address part of the reservation, and fail, so such a relay is not asked for now.
    */
   isNameless(peer: PeerId): boolean
 }
@@ -45,7 +49,7 @@ export class RelayReservations {
     this.#options = options
   }
 
-  /** Call with the protocols that a peer announced. */
+  /** Call this with the protocols that a peer has announced. If it offers to relay, it is noted. */
   identified(peer: PeerId, address: string, protocols: readonly string[]): void {
     if (!protocols.includes(RELAY_V2_HOP_CODEC)) return
     const via = address.includes('/p2p/') ? address : `${address}/p2p/${peer}`
@@ -54,7 +58,9 @@ export class RelayReservations {
     this.review()
   }
 
-  /** Forgets relays that are gone and asks others while too few have reserved. */
+  /**
+   * Forgets the relays that are gone, and asks further ones while there are too few reservations.
+   */
   review(): void {
     for (const [peer, relay] of this.#relays)
       if (!this.#options.isConnected(peer)) this.#forget(peer, relay)

@@ -1,8 +1,13 @@
 /**
- * Gives recent writes priority while a materialized view is rebuilt. A change feed that opens
- * without a cursor skips what is written until it is open, and the rebuild's full scan may reach
- * those entries much later. So a quick pass, which decodes nothing, finds them by their write
- * timestamps. A wrong clock only changes the order of the work.
+ * Gives recent writes priority while a materialized view is rebuilt. `deriver.ts` calls it.
+ *
+ * A change feed that opens without a cursor skips what is written until it is open. Say that Ada
+ * adds an entry in that moment, near the end of a long list. The feed does not report it, and the
+ * rebuild's full scan reaches it much later, so she would wait long to see it in the view.
+ *
+ * So a quick pass, which decodes no values, finds such entries by their write timestamps, and
+ * *reconciles* them: it computes their rows afresh. A wrong clock only changes the order of the
+ * work, because the rebuild checks every entry anyway.
  */
 import { forEachConcurrently } from '../../store/support/semaphore.ts'
 import type { Source } from './followed-lists.ts'
@@ -11,6 +16,10 @@ import type { Dependencies, Reconciler } from './reconciler.ts'
 
 const changesAtOnce = 16
 
+/**
+ * Reconciles the entries of `source` that were written at `sinceMs` or later. It stops early if the
+ * full scan of that list has ended.
+ */
 export async function reconcileMissed(
   { lifetime, reads, lists }: Dependencies,
   reconciler: Reconciler,

@@ -1,6 +1,11 @@
 /**
- * The retry queue of a materialized view, with backoff. It is only in memory, so no checkpoint is
- * saved until it is empty: a restart then finds the same work again.
+ * The retry queue of a materialized view, which is a list that a back end computes from other
+ * lists. Work on the view that has failed waits here, and is repeated with backoff.
+ *
+ * The queue is only in memory. So while it has any work, the view saves no checkpoint, the stored
+ * position from which it resumes. Say that the row for Ada's entry cannot be written, and the
+ * process then crashes. The last checkpoint is from before her change, so the restart finds the
+ * same work again.
  */
 import { forEachConcurrently } from '../../store/support/semaphore.ts'
 import type { Lifetime } from './lifetime.ts'
@@ -49,7 +54,10 @@ export class Retries {
     return [...this.#waiting.values()].filter(retry => retry.reason === reason).length
   }
 
-  /** `work` adds itself again if it fails again. */
+  /**
+   * Queues `work`, and replaces any work that waits under the same `key`. The queue does not check
+   * the result, so `work` must call `add` itself if it fails again.
+   */
   add(key: string, reason: Reason, work: Retry['work']): void {
     const nowMs = this.#lifetime.environment.monotonicMs()
     const failures = reason === 'unconfirmed' ? 0 : (this.#waiting.get(key)?.failures ?? 0) + 1

@@ -1,7 +1,11 @@
 /**
- * Schedules the full scans of a materialized view's lists, a page at a time and round robin. A
- * *rebuild* expects wrong rows, and runs at full speed. A *scrub* expects none, and is throttled
- * until it finds one.
+ * Schedules the full scans of a materialized view's lists, for `followed-lists.ts`. A scan compares
+ * the view with what it should contain, and repairs it (`page-check.ts`). The lists take turns, a
+ * page at a time, so a long list does not hold up the others.
+ *
+ * There are two kinds of scan. A *rebuild* expects wrong rows, and runs at full speed. A *scrub*
+ * expects none, and is throttled. As soon as one scrub has to repair a row, all scrubs become
+ * rebuilds.
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { isOutage, type Lifetime } from './lifetime.ts'
@@ -13,8 +17,9 @@ export interface ScanState {
   /** Where the next page begins, in base64url. */
   from?: string | undefined
   /**
-   * True if another pass follows this one. If a request restarted the pass instead, a team whose
-   * members keep changing would never have its last page checked.
+   * True if a scan was requested after this pass had begun, so another pass follows it. If a
+   * request restarted the pass instead, a team whose members keep changing would never have its
+   * last page checked.
    */
   again?: boolean
 }
@@ -42,7 +47,9 @@ export class Scans<List> {
   readonly #lifetime: Lifetime
   readonly #scanner: Scanner<List>
   readonly #states = new Map<List, ScanState>()
-  /** A list is in neither queue while one of its pages is read. */
+  /**
+   * The lists that wait for their next page. A list is in neither queue while a page of it is read.
+   */
   readonly #queues = { rebuild: new Set<List>(), scrub: new Set<List>() }
 
   constructor(lifetime: Lifetime, scanner: Scanner<List>) {

@@ -1,10 +1,17 @@
-/** Tells a login page and an outage from the answer that a request has asked for. */
+/**
+ * Recognises two kinds of HTTP response that are not the answer which a page has asked for: a login
+ * page, and an outage. `handler-remote.ts` and `../session/unauthenticated.ts` must tell them
+ * apart, because only the first means that the user's login has ended.
+ */
 
 /**
- * True for the answer at the end of a redirect that has led away from `url`, as an authentication
- * middleware leads to its login page. A redirect that only changes the host, a prefix or the last
- * slash stays with `url`. Nor is it a login that has ended if the page there says that the site is
- * down.
+ * True if the request for `url` was redirected to another page, as an authentication middleware
+ * redirects to its login page. For a request to `/files`:
+ *
+ * - `/login` is another page.
+ * - `/files/`, `/en/files` and `/files` on another host are the same page.
+ * - `/maintenance`, or any answer that reports an outage, does not count, because it says nothing
+ *   about the login.
  */
 export function isRedirectedAway(response: Response, url: string): boolean {
   return response.redirected && !isOutage(response) && isOtherPage(response, response.url, url)

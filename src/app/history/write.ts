@@ -1,6 +1,11 @@
 /**
- * Writes the history record of a queued change, which `recorder.ts` could not put into the write's
- * commit, or which a server of 0.6.0 has queued. It is idempotent.
+ * Writes the history record of a change that has gone through the queue of change events.
+ * `../jobs/changes.ts` calls it. A *history record* says who has changed which fields of an entry
+ * (`record.ts`). Normally `recorder.ts` puts it into the same commit as the write. A change is
+ * queued if that was not possible, or if a server of 0.6.0 has taken the write.
+ *
+ * The queue may deliver a change twice, so this is idempotent: it first reads the entry's nearby
+ * records, and does nothing if one of them includes the change.
  */
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { recordIdOf, recordOf, type RecordedChange } from './record.ts'
@@ -13,7 +18,10 @@ import {
 } from './stored.ts'
 import { extended } from './typing.ts'
 
-/** A `keepMs` of 0 keeps the record for ever. */
+/**
+ * Stores the record, or merges it into the one before it if both belong to one burst of typing
+ * (`typing.ts`). A `keepMs` of 0 keeps the record for ever.
+ */
 export async function writeRecord(
   { peer, environment, signal }: ProposerDependencies,
   change: RecordedChange,
@@ -41,8 +49,8 @@ export async function writeRecord(
 }
 
 /**
- * A burst (coalesced keystrokes, see `typing.ts`) includes all changes of its source up to its last
- * one.
+ * True if the `stored` record already covers the change of `next`. A burst (coalesced keystrokes,
+ * see `typing.ts`) includes all changes of its source up to its last one.
  */
 function includes(stored: HistoryRecord, next: HistoryRecord): boolean {
   return stored.source === next.source ? stored.last[0] >= next.last[0] : isDuplicate(stored, next)

@@ -1,5 +1,10 @@
 /**
- * Admission control for requests: a weighted semaphore with a timeout, which light work bypasses.
+ * Admission control for the requests of the HTTP handler (`handler.ts`): a weighted semaphore with
+ * a timeout. A request asks for a permit with the *weight* of its work, such as the heap that its
+ * values take (`weights.ts`), and waits while too much weight is in use.
+ *
+ * Light work bypasses the queue. So Ada's small write does not wait behind Ben's huge values, and
+ * only his requests are delayed, or refused with a 503.
  */
 import { Semaphore, type Release } from '../../store/support/semaphore.ts'
 import { overloaded } from './request-limiter.ts'
@@ -13,8 +18,9 @@ export class AdmissionSemaphore {
   constructor(weightMax: number, waitMs: number) {
     this.#weightMax = weightMax
     this.#waitMs = waitMs
-    // While at most an eighth of the total is held, a waiter enters whatever its weight. Light work
-    // may never pause, and must not starve the heaviest work.
+    // While at most an eighth of the total is held, a waiter enters whatever its weight. The
+    // heaviest work would otherwise need the semaphore to be empty, and a steady flow of light
+    // requests would starve it.
     this.#semaphore = new Semaphore(weightMax, weightMax / 8)
   }
 

@@ -1,11 +1,16 @@
 /**
- * Estimates from a value's bytes how much of the heap it takes once it is decoded. A unit of weight
- * stands for up to 50 bytes or so.
+ * Estimates from a value's bytes how much of the heap it takes once it is decoded. The HTTP handler
+ * limits the sum of these *weights* (`admission-semaphore.ts`), so that concurrent requests cannot
+ * exhaust the heap.
+ *
+ * The length alone would be a poor estimate. A megabyte of one JSON string takes about a megabyte,
+ * but a megabyte of `[[],[],[]]` becomes hundreds of thousands of arrays. A unit of weight stands
+ * for up to 50 bytes or so.
  */
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { HttpError } from './failures.ts'
 
-/** The weight that all writes under way may keep decoded. */
+/** The most weight that all writes under way may together keep decoded. */
 export const weightAtOnceMax: number = 1024 * 1024
 /**
  * The highest weight of all concurrent values (*siblings*) of one entry together. No single value
@@ -32,7 +37,8 @@ export function weightOf(bytes: Uint8Array): number {
 }
 
 /**
- * A merge has all siblings decoded at once. Throws `ERR_TOO_MANY_SIBLINGS` if they are too heavy.
+ * Returns the total weight of an entry's concurrent values (*siblings*), all of which a merge has
+ * decoded at once. Throws `ERR_TOO_MANY_SIBLINGS` if they are too heavy for that.
  */
 export function decodableWeightOf(siblings: readonly SiblingInfo[]): number {
   let weight = 0

@@ -1,7 +1,16 @@
 /**
- * The quota validator. It rejects a client's write that would exceed the quota, and counts all
- * others. An *account* is the team or user that is charged (`accounts.ts`). A full one has a small
- * overdraft, so that its users can still shorten their entries.
+ * The quota validator, which `../validation/enforce.ts` runs on a server. It rejects a client's
+ * write that would exceed the quota, and counts all others. An *account* is the team or user that
+ * is charged (`accounts.ts`).
+ *
+ * Two further rules are tracked for each account, day by day:
+ *
+ * - A full account has a small *overdraft*, so that its users can still shorten their entries. Say
+ *   that Ada shortens a note while Ben edits it too. Both values are stored side by side until they
+ *   are merged, so her write makes the key larger. It is accepted while the overdraft lasts.
+ * - A deleted key leaves a *tombstone*, which takes space for a day and is in no count. If Ben
+ *   added and deleted entries in a loop, he could fill the disks without reaching his quota. So an
+ *   account with too many tombstones gets no new keys.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
@@ -32,7 +41,10 @@ interface DailyUsage {
 
 const dayMs = 86_400_000
 const accountsMax = 65_536
-/** An edit records its device in the entry, so one that takes a word away may add this much. */
+/**
+ * An edit records its device in the entry. So an edit that takes a word away may still make the
+ * value longer, by up to this many bytes.
+ */
 const editBytes = 128
 const overdraftMaxOf = (bytesMax: number): number => Math.max(bytesMax / 16, 4096)
 const tombstoneBytesMaxOf = (bytesMax: number): number => Math.max(2 * bytesMax, 256 * 1024)

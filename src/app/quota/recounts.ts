@@ -1,17 +1,21 @@
 /**
- * Schedules *recounts*, the full scans that correct the storage usage of a team or user (an
- * *account*), in an urgent queue and a normal one. A recount scans a whole team, so each queue has
- * a duty cycle: it idles for a multiple of the time that its last recount took.
+ * Schedules *recounts* for `counts.ts`. The storage usage of a team or user (an *account*) is kept
+ * as a running count, which can become wrong. A recount corrects it by a full scan.
+ *
+ * There is an urgent queue for recounts that somebody waits for, and a normal queue. A scan of a
+ * whole team is expensive, so each queue has a duty cycle: it idles for a multiple of the time that
+ * its last recount took. After a recount of one second, the urgent queue idles for 9 seconds, and
+ * the normal queue for 49.
  */
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import type { Worker } from '../runtime/durable-queue.ts'
 import type { AccountName } from './accounts.ts'
 
-/** What may be wrong in a count. */
+/** The parts of an account's count that may be wrong, and that its next recount must scan. */
 export interface RecountScope {
   entries: boolean
-  /** The files of all users, and not only of `users`. */
+  /** True to recount the files of all users, and not only those of `users`. */
   files: boolean
   readonly users: Set<string>
 }
@@ -29,7 +33,10 @@ export interface RecountRequest {
 interface RecountQueue {
   readonly waiting: Set<AccountName>
   readonly idleFactor: number
-  /** Changes come in bursts, and one recount should see all of them. */
+  /**
+   * The least wait before a recount. Changes come in bursts, and one recount should see a whole
+   * burst.
+   */
   readonly delayMs: number
   isBusy: boolean
   readyAtMs: number
@@ -76,7 +83,10 @@ export class Recounts {
     this.#schedule(queue)
   }
 
-  /** Resolves when all that has been asked for the account is done. */
+  /**
+   * Runs the account's pending recount now, without waiting in a queue. Resolves when all recounts
+   * that have been requested for the account are done.
+   */
   finish(name: AccountName): Promise<void> {
     return this.#mutex.run(name, () => this.#run(name))
   }

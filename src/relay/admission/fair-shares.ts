@@ -1,8 +1,11 @@
 /**
- * Shares the relay's memory and its storage among the addresses that have requests under way.
+ * Shares the relay's memory, and its calls to the storage, fairly among the client addresses that
+ * have requests under way. One such request is a *transfer*.
  *
- * An upload holds only the bytes that have arrived. When memory runs out, the address that holds most
- * loses its largest transfer (longest queue drop). So slow clients cannot keep others out.
+ * An upload is charged only for the bytes that have arrived. When memory runs out, the address that
+ * holds the most loses its largest transfer (longest queue drop). Say that Ben begins many large
+ * uploads and never finishes them, until they fill the memory. When Ada's small upload arrives, one
+ * of Ben's is aborted, and hers goes through. So slow clients cannot keep others out.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { Semaphore } from '../../store/support/semaphore.ts'
@@ -16,11 +19,14 @@ export interface SharedTransfer {
 }
 
 const heldBytesMax = 32 * 2 ** 20
-/** The bucket serves its calls in order, so one address must not be able to fill its queue. */
+/**
+ * The storage calls that one address may have under way. The bucket serves its calls in order, so
+ * one address must not be able to fill its queue.
+ */
 const storageCallsOfAddressMax = 4
 /**
- * A call that holds more bytes counts as several calls, so that one address cannot tie up all the
- * memory in calls that wait for the bucket.
+ * A call counts once for each such number of bytes that it holds. So one address cannot tie up all
+ * the memory in calls that wait for the bucket.
  */
 const storageCallBytes = 2 ** 20
 
@@ -65,7 +71,10 @@ export class FairShares {
     this.#shares.set(transfer.address, share)
   }
 
-  /** Counts more bytes until the transfer leaves. Throws a refusal if that drops this transfer. */
+  /**
+   * Charges more bytes to a transfer, until it leaves. If memory is then over its limit, transfers
+   * are aborted until it fits. Throws a refusal if this transfer is one of them.
+   */
   hold(transfer: SharedTransfer, bytes: number): void {
     const share = this.#shareOf(transfer)
     share.bytesByTransfer.set(transfer, (share.bytesByTransfer.get(transfer) ?? 0) + bytes)

@@ -1,6 +1,10 @@
 /**
- * The names of an album's objects in the bucket. A write or a delete that has timed out can still
- * take effect later. So no object is ever changed, and each new object has a higher *stamp*.
+ * The paths of an album's objects in the bucket. An *album* holds one group's files at a relay, and
+ * its *record* says which files those are (`record.ts`).
+ *
+ * A write or a delete that has timed out can still take effect later. If objects were overwritten,
+ * such a late write could bring an old record back. So no object is ever changed, and each new
+ * object has a higher *stamp*, which is a unique id in its path.
  */
 import { bytesOfName, hashedChunkBytes } from '../../relay-formats/album.ts'
 import type { Usage } from './quotas.ts'

@@ -1,11 +1,14 @@
 /**
- * How albums share bytes. An *album* is a group's file store at a relay, and a member's *statement*
- * lists the files that it must keep. When a group replaces its invite link, it gets a new album.
- * That album copies nothing, and *borrows* each file from its *home*, the album to which the file
- * was uploaded.
+ * How albums share bytes, for `album.ts`. An *album* is a group's file store at a relay, and a
+ * member's *statement* lists the files that it must keep.
  *
- * The home keeps no reference counts, which a crash could leave wrong. It only notes who has
- * borrowed. Before it deletes bytes, it asks those borrowers which files they list (mark and
+ * When a group replaces its invite link, it gets a new album. That album copies nothing. It
+ * *borrows* each file from its *home*, the album to which the file was uploaded. Say that Ada has
+ * uploaded a photo, and Ben then replaces the link. The new album lists the photo, and reads its
+ * bytes from the old album, which must keep them for as long as that is so.
+ *
+ * The home keeps no reference counts, which a crash could leave wrong. It only notes which albums
+ * have borrowed. Before it deletes bytes, it asks those borrowers which files they list (mark and
  * sweep).
  *
  * Each album changes its record under its own lock. Two albums may ask each other at once, so an
@@ -16,8 +19,9 @@ import { dayMs } from './limits.ts'
 import { filtered, isListed, type AlbumRecord } from './record.ts'
 
 /**
- * A borrower commits its record only some time after the loan. Until a loan is this old, the home
- * therefore deletes no bytes.
+ * A borrower commits its record only some time after the loan. If the home asked it in between, it
+ * would not list the file yet, and the home would delete bytes that are needed. So the home deletes
+ * no bytes until its latest loan is this old.
  */
 const loanMs = dayMs
 /** One statement borrows from at most this many homes, because a Worker may make 50 subrequests. */
@@ -28,7 +32,10 @@ type Change = (record: AlbumRecord) => AlbumRecord
 export interface Loans {
   /** The home of each borrowed file, by the file's name. */
   readonly homes: ReadonlyMap<string, string>
-  /** The files that wait for the next statement. */
+  /**
+   * The files whose homes were not asked, because of `homesOfStatementMax`. They wait for the next
+   * statement.
+   */
   readonly deferred: ReadonlySet<string>
 }
 

@@ -1,6 +1,11 @@
 /**
- * Applies a *statement*, which is a member's list of the files that her group needs. Needed files
- * are unmarked or borrowed. All other files are marked, and deleted once their grace has ended.
+ * Computes an album's record (`record.ts`) after a *statement*, which is a member's list of the
+ * files that her group needs. `album.ts` calls it.
+ *
+ * A file that the statement lacks is not deleted at once. It is *marked* with the time, and deleted
+ * when a grace period has passed. Say that Ada removes a photo, and her statement leaves it out. If
+ * Ben undoes that within the grace period, his statement names the photo again, and the mark is
+ * taken off. A needed file that this album lacks is added if another album lends it (`sharing.ts`).
  */
 import type { Statement } from '../../relay-formats/album.ts'
 import { dayMs, type FileLimits } from './limits.ts'
@@ -10,7 +15,10 @@ import { dueNames, filtered, isListed, revived, withDeleted, type AlbumRecord } 
 export const neededBy = ({ needed, isErased }: Statement): ReadonlySet<string> =>
   new Set(isErased === true ? [] : needed)
 
-/** `loans` has the home of each file that another album has lent for this statement. */
+/**
+ * Returns the record after the statement. `loans` has each file that another album has lent for
+ * this statement, with the id of the album that stores its bytes.
+ */
 export function afterStatement(
   record: AlbumRecord,
   statement: Statement,
@@ -20,7 +28,8 @@ export function afterStatement(
 ): AlbumRecord {
   const needed = neededBy(statement)
   const isErased = statement.isErased === true
-  // The link that replaces an erased album may still need its files, so each file gets a new grace.
+  // An album is *erased* when its group replaces the invite link. The album of the new link may
+  // still need to borrow the files, so the grace period of each file starts anew.
   const restartsGrace = isErased && !record.isErased
   const files = new Map(record.files)
   for (const [name, file] of record.files) {

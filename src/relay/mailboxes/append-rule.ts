@@ -1,6 +1,12 @@
 /**
- * The condition of a mailbox's compare-and-swap: an append succeeds only if its writer has seen the
- * current listing. Both hosts apply this rule to their own storage.
+ * Decides whether an append to a mailbox succeeds. The relay on Node.js (`catalog.ts`) and the one
+ * on Cloudflare (`stored-mailbox.ts`) both apply this rule to their own storage.
+ *
+ * A *mailbox* is a group's log of encrypted *segments*, and its *listing* is the names of those
+ * segments in order. An append is a compare-and-swap: the segment's header has a digest of the
+ * listing that its writer has seen, and that must be the current listing. Say that Ada and Ben have
+ * both seen segments 1 to 6, and each sends a segment 7. Ada's arrives first, and is stored. Ben
+ * gets `'conflict'`, because he has not seen hers.
  */
 import type { AppendResult } from '../../dynamo/ports/mailbox.ts'
 import type { SegmentHeader } from '../../relay-formats/envelope.ts'
@@ -8,16 +14,18 @@ import { listingDigest, nextSegmentNumber, segmentNumberOf } from '../../relay-f
 import { refusal } from './refusal.ts'
 
 /**
- * Returns `'next'` if the segment must be stored, with the names that stay beside it. Any other
- * result is the final answer to an append that changes nothing. Throws a refusal if the header
- * contradicts the listing.
+ * Checks the append of the segment `name` to a mailbox whose listing is `names`. Returns `'next'`
+ * if the segment must be stored, with the names that it does not replace. Any other result is the
+ * final answer to an append that changes nothing. Throws a refusal if the header contradicts the
+ * listing.
  */
 export function checkAppend(
   names: readonly string[],
   header: SegmentHeader,
   name: string
 ): AppendResult | { readonly status: 'next'; readonly kept: ReadonlySet<string> } {
-  // A browser repeats a request by itself when a reused connection breaks.
+  // This very segment is stored already. A browser repeats a request by itself when a reused
+  // connection breaks, and the repeat must not be answered with a conflict.
   if (name === names.at(-1)) return { status: 'stored' }
   if (header.previousDigest !== listingDigest(names)) return { status: 'conflict' }
   const replaced = new Set(header.replaces)

@@ -1,9 +1,13 @@
 /**
- * Deletes the objects in the bucket that are no longer part of any mailbox. Each object holds one
- * segment, and its *label* is the part of its path after the mailbox's id (`objects.ts`).
+ * Deletes the objects in the bucket that are no longer part of any mailbox, for `catalog.ts`. A
+ * *mailbox* is a group's log of encrypted *segments*. Each object holds one segment, and its
+ * *label* is the part of its path after the mailbox's id (`objects.ts`).
+ *
+ * An object becomes garbage in two ways: a later segment replaces it, or its write was reported as
+ * failed and was stored all the same.
  *
  * The objects that are still to be deleted are remembered only in memory. After a restart, the
- * relay finds them again at the first use of their mailbox (`catalog.ts`).
+ * relay finds them again at the first use of their mailbox.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Bucket } from '../../store/support/bucket.ts'
@@ -32,9 +36,11 @@ export class Garbage {
   }
 
   /**
-   * Remembers a failed write, whose object may have been stored all the same. The relay process
-   * that takes over the bucket would treat that object as the mailbox's newest state. So the object
-   * is deleted only after the next change of the mailbox has superseded it.
+   * Remembers a failed write, whose object may have been stored all the same. It must not be
+   * deleted yet. Say that Ada's append times out but is stored, and another relay process takes
+   * over the bucket. That process treats her object as the mailbox's newest state, and a late
+   * delete would take that state away. So the object is deleted only after the next change of the
+   * mailbox has superseded it.
    */
   addInDoubt(id: string, label: string): void {
     this.#inDoubt.set(id, [...(this.#inDoubt.get(id) ?? []), label].slice(-doubtsOfMailboxMax))

@@ -1,11 +1,15 @@
 /**
- * Counts for how many days each mailbox has been idle, so that unused mailboxes can expire. Any
- * change of the date counts as one day, so neither a wrong clock nor a long outage expires a
- * mailbox that is in use.
+ * Counts for how many days each mailbox has been idle, so that `catalog.ts` can expire the unused
+ * ones. The counts are stored together in one object of the bucket.
+ *
+ * They are not computed from timestamps. Any change of the date counts as one day. If the relay's
+ * clock jumps a year ahead, or the relay is down for a year, each mailbox ages by a single day. So
+ * neither can expire a mailbox that is in use.
  *
  * A count is kept under the *stamp* of the mailbox's newest object, which is that object's unique
- * id. An append makes a new stamp, which has no idle days. So an append counts as a use even if a
- * crash follows, and losing these counts only delays the expiry.
+ * id. When Ada appends, her mailbox gets a new stamp, which has no idle days. So her append counts
+ * as a use even if the relay crashes before it saves the counts. Losing the counts only delays the
+ * expiry.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import type { Bucket } from '../../store/support/bucket.ts'
@@ -40,7 +44,10 @@ export class IdleDays {
     if (this.#byStamp.delete(stamp)) this.#isSaved = false
   }
 
-  /** If the date has changed, adds a day to these stamps, and forgets all others. */
+  /**
+   * If the date has changed, adds a day to the counts of these stamps, and forgets all other
+   * counts.
+   */
   advance(wallMs: number, stamps: readonly string[]): void {
     const date = Math.floor(wallMs / dayMs)
     if (date === this.#date) return

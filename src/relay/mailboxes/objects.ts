@@ -1,14 +1,21 @@
 /**
- * How a segment lies in the bucket: as one immutable object, `mailboxes/S/ID.STAMP.PAYER.NAME`. The
- * shard `S` is the first digit of the id, and the rest after the id is the object's *label*.
+ * The layout of mailboxes in a bucket. A *mailbox* is a group's log of encrypted *segments*. Each
+ * segment is one immutable object, `mailboxes/S/ID.STAMP.PAYER.NAME`:
  *
- * A write or a delete that has timed out can still take effect later. So each write has a new,
- * higher *stamp*, and ends with a trailer that names the segments before it. The object with the
- * highest stamp, the *head*, is thus the commit record of its mailbox, and whatever it does not
- * name is garbage.
+ * - `ID` is the mailbox's id, and the shard `S` is its first digit.
+ * - `STAMP` is the object's unique id. Each write has a higher stamp than the one before.
+ * - `PAYER` is a hash of the client address whose quota the mailbox counts against.
+ * - `NAME` is the segment's name, which has its number and its size.
  *
- * `PAYER` is a hash of the address whose quota the mailbox counts against, and `NAME` is the
- * segment's name, which has its number and its size.
+ * The part after the id, `STAMP.PAYER.NAME`, is the object's *label*.
+ *
+ * A write or a delete that has timed out can still take effect later, so the mere presence of an
+ * object proves nothing. Each object therefore ends with a trailer that names the segments before
+ * it. The object with the highest stamp, the *head*, is the commit record of its mailbox, and
+ * whatever it does not name is garbage.
+ *
+ * Say that Ada's write of segment 7 times out, and Ben then appends his own segment 7. If Ada's
+ * object turns up afterwards, it has a lower stamp than Ben's, and is ignored.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -50,7 +57,11 @@ export async function* scan(bucket: Bucket): AsyncGenerator<[id: string, labels:
   }
 }
 
-/** The trailer has the numbers of the kept segments, delta-encoded, as text: `1,1,3` for 1, 2, 5. */
+/**
+ * Returns the bytes of an object: the segment, and then its trailer. `kept` has the labels of the
+ * earlier segments that stay. The trailer is their numbers, delta-encoded, as text: `1,1,3` for the
+ * segments 1, 2 and 5.
+ */
 export function withTrailer(segment: Uint8Array, kept: readonly string[]): Uint8Array {
   const numbers = kept.map(numberIn)
   const deltas = numbers.map((number, index) => number - (numbers[index - 1] ?? 0))

@@ -1,14 +1,21 @@
 /**
- * A fair lock with a lease, for each mailbox. A bare compare-and-swap always favours the writer with
- * the fastest link. So a writer who has lost a race queues here, and the first in the queue has the
- * *turn*: no other socket may append.
+ * A fair lock with a lease, for the writers of each mailbox that are connected by WebSocket.
  *
- * The lock is only advisory. The compare-and-swap keeps a mailbox correct, so appends by HTTP ignore
- * the queue, and a host may forget it at any time.
+ * An append is a compare-and-swap (`append-rule.ts`), and that alone always favours the fastest
+ * link. Say that Ada has fibre and Ben has a poor mobile link, and both keep typing. By the time
+ * that Ben's append arrives, Ada has appended again, so he loses every race. Instead, a writer who
+ * has lost a race queues here. The first in the queue has the *turn*, and no other socket may
+ * append until she leaves the queue or her lease ends.
+ *
+ * The lock is only advisory. The compare-and-swap keeps a mailbox correct, so appends by HTTP
+ * ignore the queue, and the relay may forget it at any time.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
-/** A turn lasts a few round trips of a poor link. A vanished writer delays the others this long. */
+/**
+ * The longest that a turn lasts, which is a few round trips of a poor link. A writer who has
+ * vanished delays the others this long.
+ */
 const leaseMs = 3000
 
 export interface Writer {
@@ -32,7 +39,10 @@ export class WriterQueues {
     return (this.#queues.get(id)?.writers[0] ?? writer) === writer
   }
 
-  /** A writer who has the turn already is told so again, and her lease is not extended. */
+  /**
+   * Adds a writer to the queue of the mailbox `id`. If she has the turn already, she is told so
+   * again, and her lease is not extended.
+   */
   join(id: string, writer: Writer): void {
     const queue = this.#queues.get(id) ?? { writers: [] }
     this.#queues.set(id, queue)

@@ -1,23 +1,26 @@
 /**
- * The backoffs for dialling. Jitter keeps peers that lost the same relay from reconnecting in
- * step.
+ * How long a peer waits between its attempts to connect, for each kind of attempt. The waits grow
+ * with each failure (exponential backoff). They also have jitter, or all peers that have lost the
+ * same relay would reconnect at the same moment.
  */
 import { backoffMs, type Backoff } from '../../../dynamo/core/backoff.ts'
 
-/** Between attempts to reach a peer that should be there. */
+/** The backoff between attempts to reach a peer that is expected to be up. */
 export const redialBackoff: Backoff = { firstMs: 400, longestMs: 15_000 }
 /**
- * Between attempts to read a list of peers from a server that is away. A user may be waiting for
- * it, and the request costs the server no handshake.
+ * The backoff between attempts to read the list of peers from a server that is down. It is short,
+ * because a user may be waiting, and the request costs the server no handshake.
  */
 export const peerListBackoff: Backoff = { firstMs: 400, longestMs: 4_000 }
-/** Between attempts to replace a relayed connection by a direct one. */
+/** The backoff between attempts to replace a relayed connection by a direct one. */
 export const upgradeBackoff: Backoff = { firstMs: 2_000, longestMs: 60_000 }
 /**
  * The waits before a relayed connection tries to upgrade to WebRTC. Between two NATs every try
- * fails, and costs both ends battery and data, so a pair makes three tries in its first minute. The
- * `leader`, which opened the connection, alternates with the `follower`. An end that cannot be
- * dialled by WebRTC is `alone`, and makes all three.
+ * fails, and costs both ends battery and data, so a pair makes three tries in its first minute.
+ *
+ * Say that Ada has opened the relayed connection to Ben. She is the `leader`, and he is the
+ * `follower`. She tries at once, then he tries, and then she tries again. If Ada cannot be dialled
+ * by WebRTC, Ben cannot take his turn, so she is `alone` and makes all three tries.
  */
 export const earlyWebRtcWaitsMs = {
   leader: [0, 15_000],
@@ -30,7 +33,8 @@ export const earlyWebRtcWaitsMs = {
  */
 export const laterWebRtcWaitMs = { least: 60_000, most: 900_000 } as const
 /**
- * Between attempts to reach a peer that refused this one, was refused by it, or broke the rules.
+ * The backoff between attempts to reach a peer that has refused this one, was refused by it, or has
+ * broken the protocol.
  */
 export const refusedBackoff: Backoff = { firstMs: 10_000, longestMs: 300_000 }
 

@@ -1,8 +1,12 @@
 /**
- * Rate limits for dials. Addresses come from member records, so without a limit one record could
- * make the whole cluster flood a third party. A port is dialled a few times a minute; a host, which
- * may run many peers, more often. Relayed dials are counted separately: dials to closed tabs must
- * not use up the budget of their relay.
+ * Rate limits for the dials of `dialler.ts`, counted in fixed windows of a minute.
+ *
+ * Each member publishes her own addresses, and the others dial them. If Ben published the address
+ * of a stranger's server, the whole cluster would flood that server. So one port is dialled only a
+ * few times a minute. One host may run many peers, and may be dialled more often.
+ *
+ * Dials through a relay have their own count for that relay's port. Otherwise, dials to closed tabs
+ * would use up the budget for reaching the relay itself.
  */
 import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../../dynamo/core/limits.ts'
 
@@ -13,8 +17,8 @@ export class DialBudget {
   #sinceMs = Number.NEGATIVE_INFINITY
 
   /**
-   * Counts a dial, to the port itself or to a peer behind it; false if this minute's budget is used
-   * up.
+   * Counts one dial, and returns true. Returns false if this minute's budget is used up.
+   * `isRelayed` is true if the port is a relay's, and the dial is meant for a peer behind it.
    */
   take(nowMs: number, host: string, port: string, isRelayed = false): boolean {
     if (nowMs - this.#sinceMs >= minuteMs) {

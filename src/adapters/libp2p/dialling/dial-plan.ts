@@ -1,11 +1,15 @@
 /**
- * In which order and how long to try a peer's addresses in one attempt to reach it.
+ * Plans one attempt to reach a peer: which of its addresses are tried, in which order, and with
+ * which timeouts. `dialler.ts` carries the plan out.
  *
- * WebRTC is expensive, so an attempt tries it once, through the best relay. Addresses through relays
- * that are connected come before addresses through relays that would have to be dialled first.
+ * Say that Ada's tab wants to reach Ben's, who has addresses at two relays, and she is connected to
+ * only one of them. The addresses through that relay come first, because the other relay would have
+ * to be dialled itself. WebRTC is expensive, so the attempt tries it only once, through the best
+ * relay.
  *
- * A peer's *reach* is how well it is connected: not at all, relayed, by WebRTC, or directly. A
- * *circuit* is a connection through a relay. A relay *announces* the peers that are at it now.
+ * A peer's *reach* is how well it is connected: not at all, relayed, by WebRTC, or directly
+ * (`../reach.ts`). A *circuit* is a connection through a relay. A relay *announces* the peers that
+ * are connected to it now.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { inDialOrder, parseAddress, type ParsedAddress } from '../addresses.ts'
@@ -28,19 +32,22 @@ export interface DialContext {
 }
 
 /**
- * The timeout is short while the peer is unconnected, because a relayed connection is tried next.
+ * The timeouts of a WebRTC try. It is short while the peer is `unconnected`, because a relayed
+ * connection is tried next. An `upgrade` of a relayed connection can take longer.
  */
 const webRtcTimeoutMs = { unconnected: 4_000, upgrade: 10_000 } as const
 const dialTimeoutMs = 6_000
 /**
- * Timeout of one extra try after all others timed out: a secure WebSocket takes five round trips.
+ * The timeout of one extra try, after all others have timed out. A secure WebSocket takes five
+ * round trips, which is long on a slow link.
  */
 export const longDialTimeoutMs = 24_000
 const triesMax = 16
 
 /**
- * The tries of one attempt to reach `peer` (`undefined`: any peer), using only addresses better
- * than `currentReach`.
+ * Returns the tries of one attempt to reach `peer`, in their order. If `peer` is `undefined`, any
+ * peer at these addresses will do. Addresses that would give no better connection than
+ * `currentReach` are left out.
  */
 export function dialPlan(
   peer: PeerId | undefined,

@@ -1,6 +1,10 @@
 /**
- * Manages the *distant* peers: members of a large cluster to which no standing connection is kept.
- * They are dialled on demand, and disconnected when idle or when connections run short.
+ * Manages the connections to *distant* peers, for `../network.ts`. In a large cluster, a peer keeps
+ * no standing connection to some members, and those are called distant.
+ *
+ * Say that Ben is distant for Ada. Her first message for him waits while she dials him
+ * (`../../dial-on-demand.ts`). The connection then stays until it has been idle for a while, or
+ * until she is near her limit of connections (`idle-connections.ts`).
  */
 import type { Writer } from '../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -14,7 +18,7 @@ import type { SessionTable } from '../sessions/session-table.ts'
 
 /** Timeout of an on-demand dial. */
 const demandDialMs = 10_000
-/** Connections that are left free for newcomers. */
+/** The number of connections below the limit that are kept free for newcomers. */
 export const spareConnections = 8
 
 export interface DistantPeersDependencies {
@@ -22,7 +26,7 @@ export interface DistantPeersDependencies {
   readonly table: SessionTable
   readonly dialler: Dialler
   readonly connectionsMax: number
-  /** Addresses of a distant peer; `undefined` for all others. */
+  /** Returns the addresses of a distant peer, and `undefined` for a peer that is not distant. */
   addresses(peer: PeerId): readonly string[] | undefined
   /** True for a peer whose connection stays, such as a relay that forwards for this peer. */
   isKept(peer: PeerId): boolean
@@ -43,7 +47,10 @@ export class DistantPeers {
     })
   }
 
-  /** Dials a distant peer for a message; false for any other, and when too many messages wait. */
+  /**
+   * Queues a message for a distant peer, and dials that peer. Returns false if the peer is not
+   * distant, or if too many messages are waiting.
+   */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
     return this.#dependencies.addresses(peer) !== undefined && this.#demand.send(peer, lane, encode)
   }
@@ -69,8 +76,9 @@ export class DistantPeers {
   }
 
   /**
-   * The dialling side closes an idle connection. Connections to relays stay, and so do those of
-   * relay clients, which are inbound.
+   * An idle connection is normally closed by the end that has dialled it. When connections are
+   * scarce, either end may close it. A connection for which `isKept` holds, such as one to a relay,
+   * always stays.
    */
   #mayClose({ peer, isOpener }: Session, isScarce: boolean): boolean {
     return (

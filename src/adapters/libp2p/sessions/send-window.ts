@@ -1,20 +1,31 @@
 /**
- * Delay-based flow control for one stream (`lane.ts`). The window limits the bytes in flight to
- * what the link carries in a fraction of a second. Those bytes sit in FIFO buffers, so on a slow
- * link a larger window would delay everything else.
+ * Delay-based flow control for one stream to a peer (`lane.ts`). The *window* is the number of
+ * bytes that may be written and not yet acknowledged.
  *
- * The window doubles while it is the bottleneck and its round trip barely grows. It halves when the
- * round trip grows a lot, which means queueing. So it finds the link's capacity at any latency.
+ * Those bytes sit in FIFO buffers, so on a slow link a large window would delay everything else. On
+ * a fast link with a long round trip, a small window would leave the link idle. The window
+ * therefore aims at what the link carries in a fraction of a second.
+ *
+ * Whenever messages wait for a full window, the time until its bytes are acknowledged is measured,
+ * and compared with the quickest such round trip. Say that the quickest took 50 ms. After a round
+ * trip of 80 ms there is hardly a queue, and the window doubles. After one of 400 ms there is a
+ * long queue, and the window halves. So it finds the link's capacity at any latency.
  */
 
-/** Smallest window; a link of 1 Mbit/s carries it in half a second. */
+/** The smallest window. A link of 1 Mbit/s carries it in half a second. */
 export const windowBytesMin: number = 64 * 1024
-/** Queueing delay, above the fastest round trip, up to which the window grows or keeps its size. */
+/**
+ * Bounds for the queueing delay, which is the time that a round trip takes beyond the quickest one.
+ * Below `grow` the window doubles, and above `stay` it halves.
+ */
 const queueMs = { grow: 100, stay: 250 } as const
-/** Time after which the fastest round trip is forgotten: the route may have changed. */
+/** The quickest round trip is forgotten after this time, because the route may have changed. */
 const rememberedMs = 10_000
 
-/** The unit of a paced lane. With its headers it fits into one packet of WebRTC. */
+/**
+ * The unit in which a lane with a paced window (`paced-window.ts`) sends. With its headers, it fits
+ * into one packet of WebRTC.
+ */
 export const packetBytes = 1024
 
 export type LaneWindow = Pick<SendWindow, keyof SendWindow>
@@ -50,7 +61,7 @@ export class SendWindow {
     this.#writtenBytes += bytes
   }
 
-  /** Messages wait because the window is full. */
+  /** Call this when messages wait because the window is full. It starts a round-trip sample. */
   onBlocked(nowMs: number): void {
     this.#sample ??= { atBytes: this.#writtenBytes, atMs: nowMs }
   }
@@ -59,7 +70,8 @@ export class SendWindow {
   onAcknowledged(nowMs: number, bytes: number): void {
     this.#acknowledgedBytes += bytes
     const sample = this.#sample
-    // Credit comes in steps, so the last few bytes are not acknowledged until more follow.
+    // The other end acknowledges in steps, so the last few bytes are not acknowledged until more
+    // follow. A sample therefore ends a little before its offset.
     if (sample === undefined || this.#acknowledgedBytes < sample.atBytes - windowBytesMin / 4)
       return
     this.#sample = undefined

@@ -1,6 +1,11 @@
 /**
- * Reports a slow transfer on a direct connection. With ten connections on one slow uplink, seconds
- * pass between two parts. Replies and heartbeats wait behind those parts, and must not time out.
+ * Tells a session (`session.ts`) that a slow transfer on its direct connection is still moving, so
+ * that nothing times out behind it.
+ *
+ * Say that Ada sends a large value to ten peers over one slow uplink. Seconds pass between two of
+ * the parts that go to Ben. Her replies and heartbeats for him wait behind those parts, although
+ * the connection is healthy. So this watch calls `moved` every `reportEveryMs`, until the transfer
+ * ends or has made no progress for `pauseMsMax`.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
@@ -11,7 +16,10 @@ export interface TransferWatchOptions {
   /** A transfer counts as moving for this long after its start, and after its last progress. */
   readonly pauseMsMax: number
   isTransferring(): boolean
-  /** A count that grows with each part that arrives, and with each credit. */
+  /**
+   * Returns a count that grows with each part that arrives, and with each credit, by which the
+   * other end acknowledges bytes.
+   */
   progress(): number
   moved(): void
 }
@@ -25,7 +33,10 @@ export class TransferWatch {
     this.#options = options
   }
 
-  /** Something was sent, or has arrived. */
+  /**
+   * Call this when something was sent or has arrived. It starts the watch if a transfer is under
+   * way.
+   */
   wake(): void {
     if (this.#cancel === undefined && this.#options.isTransferring())
       this.#cancel = this.#options.clock.schedule(reportEveryMs, () => this.#check())

@@ -1,6 +1,10 @@
 /**
- * A mutex for the requests that change one file. A new request ends the body of the one before it,
- * because a device whose link has dropped is back long before the server notices the drop.
+ * A mutex for the requests that change one file, such as the uploads in `uploads.ts`.
+ *
+ * Say that Ada's link drops in the middle of an upload. Her device is back, and sends a new
+ * request, long before the server notices the drop. That request would wait for the dead one, which
+ * still holds the mutex. So each new request aborts the signal `overtaken` of the one before it,
+ * which then stops reading its body.
  */
 import { KeyedMutex } from '../../../store/support/mutex.ts'
 
