@@ -1,14 +1,17 @@
 /**
- * Crash recovery, which runs whenever a database is opened. It replays the write-ahead log
- * (`stored-rows.ts`), and finds the *total*: the bytes of all keys and values.
+ * Crash recovery, which `indexeddb-database.ts` runs whenever it opens a database. It replays the
+ * write-ahead log into memory, and finds the *total*: the bytes of all keys and values.
  *
- * Usually the log's last entry has the total. That holds only while the *reserve* is there, a
- * record of filler bytes that is given up at the browser's quota, because large rows are then
- * deleted without a log entry. Without the reserve, or after damage, all records are counted
- * instead. Damaged ones are dropped, and the record `lost` says so until a write has followed.
+ * Small rows are first in the `log`, and later in sorted `pages`. Each `large` row is a record of
+ * its own (`stored-rows.ts`). A row's `text` is its key as a string.
  *
- * Small rows are in the `log`, and later in sorted `pages`. Each `large` row is a record of its
- * own. A row's `text` is its key as a string.
+ * Usually the log's last entry has the total. There are two exceptions, in which all records are
+ * counted instead:
+ *
+ * - The *reserve* is gone. That is a record of filler bytes, which is deleted to make space at the
+ *   browser's quota. Large rows are then deleted without a log entry, so the logged total may be
+ *   too high.
+ * - A record is damaged. It is dropped, and the record `lost` says so until a write has followed.
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
 import type { LogReader, LogRecord } from './log-reader.ts'
@@ -23,7 +26,7 @@ const RECORDS_AT_ONCE = 64
 
 export interface Recovered {
   readonly log: WriteAheadLog
-  /** Accounted bytes. */
+  /** The bytes of all keys and values. */
   readonly total: number
   readonly hasReserve: boolean
   readonly hasLargeRows: boolean
@@ -33,8 +36,8 @@ export interface Recovered {
 type RecordAddress = readonly [store: string, key: IDBValidKey]
 
 /**
- * Call it only when earlier openers of the database can no longer write. `sealed` is the last log
- * entry from before they were shut out.
+ * Replays the log, and repairs what is damaged. Call it only when those who had the database open
+ * before can no longer write. `sealed` is the last log entry from before they were shut out.
  */
 export async function recover(
   connection: IDBDatabase,
@@ -67,7 +70,7 @@ export async function recover(
   if (loggedTotal !== undefined)
     return { log, total: loggedTotal, hasReserve, hasLargeRows, hasLostRows: false }
   const counted = await countBytes(connection, log, damaged)
-  // A page that was read before its damage must go with the one on the disk.
+  // The cache may hold a page from before it was damaged on the disk. That copy must go too.
   log.cache.clear()
   const isIntact = damaged.length === 0
   if (!isIntact) await dropDamaged(connection, log, damaged, counted)
@@ -82,7 +85,10 @@ export async function recover(
 
 interface Counted {
   readonly total: number
-  /** Keys with a small row beside a large one. The entry that hid the small one was lost. */
+  /**
+   * The keys that have both a small row and a large one. The small row is outdated, but the log
+   * entry that deleted it was lost.
+   */
   readonly outdated: readonly string[]
 }
 
@@ -113,7 +119,10 @@ async function countBytes(
   return { total, outdated }
 }
 
-/** One request for each record, so that one that cannot be read hides no other. */
+/**
+ * Yields all records of an object store. It makes one request for each record, so that one that
+ * cannot be read hides no other.
+ */
 async function* recordsOf(
   connection: IDBDatabase,
   store: string
@@ -140,7 +149,7 @@ async function dropDamaged(
   damaged: readonly RecordAddress[],
   { total, outdated }: Counted
 ): Promise<void> {
-  // At the quota this frees space for the rest.
+  // The reserve is deleted first. At the quota, that frees the space for the next transaction.
   const releasing = connection.transaction('meta', 'readwrite')
   releasing.objectStore('meta').delete('reserve')
   await completion(releasing)

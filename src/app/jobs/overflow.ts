@@ -1,13 +1,16 @@
 /**
- * Backpressure: limits the change events that a back end keeps in memory for its hooks. An import
- * makes events faster than the hooks process them. The events that do not fit stay in the stored
- * queue, and a scan loads them once there is capacity.
+ * Backpressure for `worker.ts`: limits the change events that a back end keeps in memory for its
+ * *hooks*, the app's functions that run after a write.
  *
- * An `item` is the key of an event in that queue, and a `group` has the events of one collection. A
- * *strand* is a partition of the work queue in memory, whose items run in order
- * (`runtime/strands.ts`).
+ * Say that Ada imports a million entries. That makes events much faster than the hooks process
+ * them. The events that do not fit into memory stay in the stored queue, and a scan loads them page
+ * by page as capacity becomes free. The scan leaves a tenth of the limit unused, so that the event
+ * of Ben's edit need not wait for the whole import.
  *
- * The events are sharded among the back ends, and `isMine` tells which are this one's.
+ * An `item` is the key of an event in the stored queue, and a `group` has the events of one
+ * collection. A *strand* is a partition of the work queue in memory, whose items run in order
+ * (`runtime/strands.ts`). The events are sharded among the back ends (`shards.ts`), and `isMine`
+ * tells which are this one's.
  */
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
@@ -21,7 +24,7 @@ interface OverflowDependencies {
   isMine(item: string): boolean
   add(item: string): void
   strandsOfOthers(): readonly Strand[]
-  /** Takes a strand out of memory. False while it runs. */
+  /** Takes a strand out of memory. Returns false, and keeps it, if the strand is running. */
   release(strand: Strand): boolean
   range(list: string, options: RangeOptions): Promise<RangeResult>
   strands(run: StrandsDependencies['run']): Strands
@@ -40,9 +43,12 @@ export class Overflow {
   readonly #dependencies: OverflowDependencies
   readonly #scans: Strands
   readonly #cursors = new Map<string, KeyPart>()
-  /** Scans that must begin again, because a change was left out since they began. */
+  /** The scans that must begin again, because a change was left out of memory since they began. */
   readonly #scansToRepeat = new Set<string>()
-  /** Scans that are needed if this back end takes shards over. */
+  /**
+   * The scans for changes that were left out because they are another back end's. They are started
+   * when the shards change, since this back end may have taken those changes over.
+   */
   readonly #scansOfOthers = new Set<string>()
   #mayHaveLostShards = false
 

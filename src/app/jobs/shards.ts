@@ -1,11 +1,14 @@
 /**
- * Shards the job queue among the back ends by rendezvous hashing. A shard is a set of *strands*,
- * the FIFO partitions of the queue (`stored.ts`). The back ends find each other in a presence room.
+ * Divides the job queue among the back ends, for `worker.ts`. A *strand* is a FIFO partition of the
+ * queue (`stored.ts`), and a *shard* is a set of strands. The back ends find each other in a
+ * presence room. Each computes the owner of every shard by rendezvous hashing over its *view*,
+ * which is the set of back ends that it knows.
  *
- * Rebalancing must keep each strand in order: if a new back end starts while the old one calls a
- * hook for an entry, it must not call the hook for that entry's next change yet. So each back end
- * publishes its membership view, and the shards that it has lost but still works on (`busy`).
- * Nobody begins new work until all views are equal.
+ * Rebalancing must keep each strand in order. Say that back end A is calling a hook for Ada's first
+ * change of an entry, when back end B starts and gets that shard. B must not call the hook for her
+ * second change until A is done. So each back end publishes its view, and the shards that it has
+ * lost but still works on (`busy`). Nobody begins new work until all views are equal, and B leaves
+ * the shard alone while A lists it as busy.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { BackEndGroup } from '../actions/back-end-group.ts'

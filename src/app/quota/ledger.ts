@@ -1,15 +1,18 @@
 /**
- * A write-behind cache of the storage that each team or user (*account*) takes. Each account has a
- * stored *row* of named *cells* (`stored.ts`). Validation cannot wait for a read, so a server
- * follows the change feed of all rows. It adds its own writes at once, and saves them a moment
- * later.
+ * A write-behind cache of the storage that each team or user (*account*) takes. Validation cannot
+ * wait for a read, so each server keeps all accounts in memory, and follows the change feed of
+ * their stored rows. It counts its own writes at once, and saves them a moment later.
  *
- * A cell is a last-write-wins pair of a version and a number of bytes. An account's usage is the
- * sum of these cells:
+ * An account's *row* consists of named *cells* (`stored.ts`). A cell is a last-write-wins pair of a
+ * version and a number of bytes. An account's usage is the sum of these cells:
  *
  * - `count`: the entries, as the last *recount* has found them by a scan.
  * - `+VERSION/SERVER`: what one server has added since the recount of that version.
  * - `/USER`: the files of one user.
+ *
+ * Say that a recount has found 1,000 bytes. Ada then adds 200 through one server, and Ben 300
+ * through another. Each server writes a cell of its own, so neither overwrites the other, and the
+ * usage is 1,500. The next recount gives `count` a new version, and the two cells no longer count.
  *
  * The cell `bound` has the quota. Pages read only a *summary* with the total and the quota.
  */
@@ -150,7 +153,10 @@ export class Ledger {
       })
   }
 
-  /** Never rejects. The next recount corrects a count that is lost. */
+  /**
+   * Saves every account that has a save scheduled. It never rejects, because the next recount
+   * corrects a count that is lost.
+   */
   async saveAll(): Promise<void> {
     const due = [...this.#saveTimers.keys()].map(account => this.save(account))
     await Promise.allSettled([...due, this.#writes.settled()])
@@ -243,8 +249,9 @@ export class Ledger {
 }
 
 /**
- * Returns a cell with a higher version. Versions are times, so a cell that has left its row comes
- * back above its old values.
+ * Returns the next value of a cell, with a higher version than `old`. Versions are times and not
+ * counters. So a cell that was dropped from its row, and is set again later, still wins over its
+ * old values.
  */
 function cellAfter(old: Cell | undefined, bytes: number | null): Cell {
   return [Math.max((versionOf(old) ?? 0) + 1, Math.floor(realEnvironment.wallMs())), bytes]

@@ -2,9 +2,12 @@
  * Caches the login state in `localStorage`, for all tabs. It lets the app open offline, and keeps
  * it shut once the login is known to have ended. `LoginState` in `types.ts` explains the states.
  *
- * One origin may have several apps. The first has the *plain key*, which is named by the cluster
- * alone, and lists its URLs in the value. Each further app has a key that also has its URL. A value
- * of an earlier release lists no URLs, so any app may take it over.
+ * One origin may have several apps whose clusters have the same name, and they must not share a
+ * login. Say that Ada logs in at `/shop/` first, and then at `/club/`. The shop gets the *plain
+ * key*, `dynamesh-session:CLUSTER`, and lists its URLs in the value. The club finds that key taken,
+ * and gets a key that ends in its own URL.
+ *
+ * A value that an earlier release has stored lists no URLs, so any app may take it over.
  */
 import { live, type Live } from '../../store/support/live.ts'
 import { serverIn, fieldsOf, type Account } from './app-server.ts'
@@ -56,8 +59,8 @@ export class LoginMemory {
   }
 
   /**
-   * What `startServer` has told of itself: its cluster and its key. That outlasts a login, as the
-   * data on this device does.
+   * Returns what the app's server (`startServer`) has reported of itself: its cluster's name and
+   * its public key. These outlast a login that has ended, as the data on this device does.
    */
   known(): Partial<Account> {
     const fields = this.#fields()

@@ -1,7 +1,14 @@
 /**
- * A *circuit* is a byte stream between two peers, which the relay forwards from one WebSocket to
- * the other. Each connection numbers its circuits by itself. Flow control is by credit: an end may
- * send only as many bytes as the other end has allowed.
+ * The relay's side of *circuits*. A circuit is a byte stream between two peers, which the relay
+ * forwards from one WebSocket to the other. Each connection (`peer-connection.ts`) has one
+ * `Circuits`.
+ *
+ * Each connection numbers its circuits by itself. Say that Ada opens her circuit 1 to Ben, and the
+ * relay announces it to Ben as his circuit 4. The relay then forwards the bytes of her 1 to his 4,
+ * and back. A peer picks odd numbers and the relay even ones, so the two never collide.
+ *
+ * Flow control is by *credit*. Ada may send `windowBytes` at first, and more only as Ben reports
+ * what he has read. So a slow reader cannot make the relay buffer without bound.
  */
 import type { FairQueue } from '../../adapters/net/fair-queue.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -17,8 +24,9 @@ interface CircuitEnd {
 }
 
 /**
- * The circuits of one connection, as kept during hibernation. Tuples keep the snapshot small. Each
- * has the circuit's number here, the other connection's `id`, the number there, and the credit.
+ * The circuits of one connection, in the form that is kept while a Durable Object on Cloudflare
+ * hibernates. Tuples keep the snapshot small. Each has the circuit's number here, the other
+ * connection's `id`, the number there, and the credit.
  */
 export interface CircuitsSnapshot {
   readonly lastCircuit: number

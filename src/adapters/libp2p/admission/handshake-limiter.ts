@@ -1,14 +1,21 @@
 /**
- * Rate-limits the handshakes of unauthenticated peers, with fair queueing, so that members are
- * still served. A handshake takes 7 to 18 ms of a peer's only thread, and can cost an attacker
- * almost nothing. A connection needs a *permit* to begin one.
+ * Rate-limits the handshakes of unauthenticated peers, for `pending-connections.ts`. A handshake
+ * takes 7 to 18 ms of a peer's only thread, and can cost an attacker almost nothing. So a
+ * connection needs a *permit* to begin one, and permits are shared out fairly, so that members are
+ * still served during a flood.
  *
- * Permits go first to addresses that members came from, then to addresses that were passed over
- * before, and then to those without a recent handshake. Among equals the newest goes first, because
- * the oldest are about to time out.
+ * A permit goes first to an address that has had no handshake within `cooldownMs`. Among those, the
+ * order is:
  *
- * An address may be that of a proxy. Its permit goes to the client that has the fewest connections
- * waiting. It alternates between that client's newest and oldest connection, because somebody who
+ * - a *familiar* address, which is one that a member has come from;
+ * - an address that was *passed over*, because a connection of it has left without a permit;
+ * - the newest address, because the oldest connections are about to time out.
+ *
+ * If all waiting addresses have had a handshake lately, they are served round-robin.
+ *
+ * An address may be that of a proxy with many clients. Its permit goes to the client that has the
+ * fewest connections waiting. So if Ben has opened a hundred connections and Ada one, Ada is served
+ * first. Permits alternate between that client's newest and oldest connection, because somebody who
  * keeps connecting would always be the newest.
  */
 import {
@@ -20,7 +27,7 @@ import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 const permitIntervalMs = 1000 / handshakesPerSecondMax
-/** Time after which an address counts as new again. */
+/** After this time without a handshake, an address has priority again. */
 const cooldownMs = 10_000
 
 interface Waiter {
@@ -36,11 +43,14 @@ export class HandshakeLimiter {
   /** When addresses had their last handshake. */
   readonly #lastHandshakeMs = new RecentMap<string, number>(familiarHostsMax)
   /**
-   * Addresses that got no permit. They have priority next time, so a newcomer does not depend on
-   * luck.
+   * The addresses of connections that have left without a permit. They have priority next time, so
+   * a newcomer does not depend on luck.
    */
   readonly #passedOver = new RecentMap<string, true>(familiarHostsMax)
-  /** The time until which started handshakes have used up the rate limit. */
+  /**
+   * The time until which the handshakes so far have used up the rate limit. Each permit moves it on
+   * by `permitIntervalMs`.
+   */
   #paidUntilMs = 0
   /** Addresses whose last permit went to their newest connection. */
   readonly #lastServedNewest = new RecentMap<string, true>(familiarHostsMax)
@@ -116,7 +126,7 @@ export class HandshakeLimiter {
     const wasNewest = this.#lastServedNewest.take(host) === true
     if (!wasNewest) this.#lastServedNewest.set(host, true)
     const next = fewest.at(wasNewest ? 0 : -1)
-    // An address with more connections goes to the end of the map.
+    // An address that has more connections waiting goes to the end of the map, for the round-robin.
     this.#waiting.delete(host)
     if (next !== undefined) waiters.delete(next)
     if (waiters.size > 0) this.#waiting.set(host, waiters)

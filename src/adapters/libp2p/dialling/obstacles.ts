@@ -1,7 +1,11 @@
 /**
- * Diagnoses why a peer or a bootstrap address is not reached directly. The result is an `Obstacle`:
- * a reason such as `no-answer`, and a message for the user. It is computed when a dial fails, so
- * reading it costs nothing.
+ * Diagnoses why a peer or a bootstrap address is not reached directly, for `dialler.ts`. The result
+ * is an `Obstacle`: a reason such as `no-answer`, and a message for the user. It is computed when a
+ * dial fails and then remembered, so reading it costs nothing.
+ *
+ * An address can fail in two ways. A *barrier* forbids the dial before it is tried, such as a
+ * transport that is not supported. A *diagnosis* is what the platform finds out about a dial that
+ * was tried and has failed.
  */
 import type { Connection } from '@libp2p/interface'
 import { membersMax } from '../../../dynamo/core/limits.ts'
@@ -22,8 +26,9 @@ const noAnswer: Obstacle = {
 }
 
 /**
- * Returns why none of a peer's addresses led to a connection. A barrier, which forbids a dial, is
- * the reason only if every address has one. Otherwise the diagnoses of the failed dials are.
+ * Returns why none of a peer's addresses led to a connection. A barrier is the reason only if every
+ * address has one. Say that Ada may not dial one of Ben's addresses, and gets no answer at his
+ * other one. She is then told about the failed dial, because that address could have worked.
  */
 export function dialObstacle(
   addresses: readonly string[],
@@ -70,7 +75,7 @@ function unsupported(address: ParsedAddress): Obstacle | undefined {
     : { reason: 'not-dialable', message: `Its address was not dialled: ${why}.` }
 }
 
-/** Why the list of peers at a URL could not be read. */
+/** Turns the error of reading the list of peers at a URL into an obstacle. */
 export function unreadList(error: unknown): Obstacle {
   return {
     reason: error instanceof PeerListError ? error.reason : 'no-answer',
@@ -79,8 +84,9 @@ export function unreadList(error: unknown): Obstacle {
 }
 
 /**
- * Why no address of a list led to a connection. A server that has just served the list is
- * running, so the fault is on the way.
+ * Explains why no address in a server's list of peers led to a connection. `dialled` is the
+ * obstacle that the dials have found. A server that has just served the list is running, so if it
+ * gives no answer, the fault lies on the way to it, such as in a proxy.
  */
 export function listedObstacle(
   { webSocket, missesUpgrades }: PeerList,
@@ -103,7 +109,10 @@ export function refusal(message: string): Obstacle {
   return { reason: 'refused', message: `The connection was refused. ${message}` }
 }
 
-/** A listed address is dialled without its peer id, because a balancer may lead to any server. */
+/**
+ * Returns the address without its peer id, as the key of a diagnosis. An address from a list of
+ * peers is dialled without that id, because a load balancer may lead to any server.
+ */
 function withoutPeer({ text }: ParsedAddress): string {
   return text.replace(/\/p2p\/[^/]+$/, '')
 }
@@ -156,7 +165,8 @@ export class Obstacles {
   }
 
   /**
-   * Clears the obstacle of a peer that has a better connection now, unless that goes through TURN.
+   * Call this when a peer has got a better connection. It clears the peer's obstacle. If the new
+   * connection goes through a TURN server, it records that as the obstacle instead.
    */
   async connected(peer: string, connection: Connection): Promise<void> {
     this.#known.take(peer)

@@ -1,12 +1,15 @@
 /**
- * The congestion window of a *lane* (`lane.ts`) between two members, either of which may be a
- * phone.
+ * The congestion window of a *lane*, which is one stream to a peer (`lane.ts`), between two
+ * members, either of which may be a phone. The window is the number of bytes that may be in flight.
  *
- * With ten peers, the usual windows (`send-window.ts`) put 80 seconds of data in front of an uplink
- * of 64 kbit/s. Its buffer overflows, and WebRTC gives connections up. So paced lanes divide one
- * initial window among them. Each then keeps only as many bytes in flight as it has delivered
- * within its target delay. That keeps the queue short at the link that they share, whether it is
- * this end's uplink or the other's downlink, and a slow peer holds up no other.
+ * The usual window (`send-window.ts`) is too large for that. Say that Ada sends to ten peers over
+ * an uplink of 64 kbit/s. Ten windows of 64 KiB put 80 seconds of data in front of it. Its buffer
+ * overflows, and WebRTC gives connections up.
+ *
+ * So *paced* lanes divide one initial window among them. Each lane then keeps only as many bytes in
+ * flight as it has delivered within its *target delay*, which is its round trip plus `queueMs`.
+ * That keeps the queue short at the link that the lanes share, whether it is this end's uplink or
+ * the other's downlink, and a slow peer holds up no other.
  *
  * A *credit* is the receiver's acknowledgement of bytes. Lanes whose window is down to one packet
  * take *turns* at the uplink (`uplink.ts`).
@@ -18,7 +21,10 @@ import type { Uplink } from './uplink.ts'
 const firstWindowPackets = 12
 /** The queueing delay that is allowed beside the round trip. */
 const queueMs = 300
-/** A round trip that grows past this is taken for a queue, such as ten senders make at one phone. */
+/**
+ * The estimate of the round trip does not grow past this. A longer time is taken for queueing, such
+ * as when ten peers send to one phone.
+ */
 const grownRoundTripMsMax = 1000
 /**
  * After a pause this long the window starts anew, because the link may have changed, or be shared
@@ -30,7 +36,7 @@ interface Write {
   readonly atMs: number
   /** The total of bytes written, including this write. */
   readonly endBytes: number
-  /** What was acknowledged when it left. */
+  /** The total of acknowledged bytes at the time of this write. */
   readonly acknowledgedBytes: number
   /** See {@link Uplink.isAlone}. */
   readonly isAlone: boolean
@@ -93,7 +99,7 @@ export class PacedWindow implements LaneWindow {
     return Math.min(waitingBytes, Math.max(this.#freePackets, 1) * packetBytes)
   }
 
-  /** The round trip of a ping. */
+  /** Call this with the round trip of a ping. It can only lower the estimate of the round trip. */
   ponged(tookMs: number): void {
     this.#roundTripMs = Math.min(this.#roundTripMs, tookMs)
   }

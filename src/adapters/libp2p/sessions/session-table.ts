@@ -1,16 +1,20 @@
 /**
  * Tracks the *sessions* with each peer, which are its admitted connections (`session.ts`), and
- * chooses the one to send on.
+ * chooses the one to send on. `../network.ts` owns the table.
  *
- * Two peers that dial each other at the same time get two connections; so does a pair that was
- * relayed and now reaches each other directly. Both ends choose by the same rule (streams before
- * WebRTC before relayed, then the one dialled by the smaller peer id, then the younger) and send on
- * the chosen one. The smaller peer id closes the others, after a grace period for messages in
- * flight; only one end does, because the two may disagree about which of two connections is
- * younger.
+ * A pair of peers can have several sessions. Ada and Ben may dial each other at the same time, or
+ * may reach each other directly after they were relayed. Both ends then choose by the same rule:
  *
- * A *run* is one life of a peer's process. Each hello names its run, so that the sessions of an
- * earlier run can be ended.
+ * - A direct connection (TCP or WebSocket) comes before WebRTC, and WebRTC before a relayed one.
+ * - Among equals, the one that the peer with the smaller id has dialled comes first.
+ * - If that still leaves two, the younger comes first.
+ *
+ * The other sessions are closed after a grace period for messages in flight, and only by the peer
+ * with the smaller id. Ada and Ben may disagree about which of two connections is younger. If both
+ * closed the one that they think is older, they could be left with none.
+ *
+ * A *run* is one life of a peer's process. The *hello*, with which each end opens a session, names
+ * its run, so that the sessions of an earlier run can be ended.
  */
 import type { Admission, Lane } from '../../../dynamo/ports/network.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -28,9 +32,9 @@ import type { Session } from './session.ts'
 const surplusGraceMs = 5_000
 
 export interface SessionTableEvents {
-  /** First session with the peer. */
+  /** Is called when the first session with the peer has opened. */
   connected(peer: PeerId): void
-  /** Last session with the peer ended. */
+  /** Is called when the last session with the peer has ended. */
   disconnected(peer: PeerId): void
 }
 
@@ -65,10 +69,14 @@ export class SessionTable {
   }
 
   /**
-   * Sends on the best session that has this lane, and prefers one that answers its pings. A new
-   * session gets its bulk lane a round trip late, so a transfer goes on over the replaced one
-   * meanwhile. A peer that has changed its network is answered on its new circuit, while its direct
-   * connection has yet to time out.
+   * Sends a message on the best session that has this lane. Returns false if it was not queued.
+   * That session is not always `current`, in two cases:
+   *
+   * - A new session gets its bulk lane a round trip late. Meanwhile, a transfer goes on over the
+   *   session that it replaces.
+   * - A session that is *doubted*, because it may be dead, is used only if there is no other. Say
+   *   that Ben has changed his network, and dials Ada through a relay. She answers him there,
+   *   although their direct connection has yet to time out.
    */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
     const sessions = this.#open.get(peer)
@@ -85,14 +93,15 @@ export class SessionTable {
   }
 
   /**
-   * Checks the run in a hello. A run older than the connected one is a copied identity, or a
-   * delayed connection from a dead process.
+   * Refuses a hello from a run that has started before the run that is connected. It comes from a
+   * second process with a copy of the identity, or is a delayed connection of a dead process.
    */
   validateRun(peer: PeerId, hello: Hello): Admission {
     const others = this.#otherRuns(peer, hello)
     if (others.every(other => (other.remote?.startedMs ?? 0) <= hello.startedMs))
       return { admit: true }
-    // After a power loss the peer's clock may be behind, and its previous connection dead.
+    // The refused run may be the newer one after all, if a power loss has set its clock back. The
+    // connected sessions are then dead, so they are tested now.
     for (const other of others) other.doubt()
     const message = `Another process that started later is connected as ${peer}. If both are meant to run, give one an identity of its own.`
     return { admit: false, code: 'ERR_DUPLICATE_IDENTITY', message }
@@ -139,9 +148,9 @@ export class SessionTable {
   }
 
   /**
-   * Ends a peer's stalled sessions when it dials through a relay, which means that it has given
-   * them up, as after a change of network. What was sent on them is lost. The disconnect has it
-   * sent again at once, and not after a timeout.
+   * Ends a peer's stalled sessions when it dials through a relay. That dial means that it has given
+   * them up, as after a change of network. What was sent on them is lost. Ending them reports a
+   * disconnect, upon which those messages are sent again at once, and not only after a timeout.
    */
   #dropStalled(peer: PeerId): void {
     for (const session of this.#open.get(peer) ?? [])

@@ -1,4 +1,9 @@
-/** Moves the files of a restore into the folder of an app, through a staging folder. */
+/**
+ * Puts the files of a restored backup into the data folder of an app, for `../backup/restoring.ts`.
+ * A restore can be killed at any point, and the app must never start on a part of its files. So
+ * they are first written to a hidden *staging folder* inside the data folder, and then moved in a
+ * safe order.
+ */
 import { existsSync } from 'node:fs'
 import { chown, cp, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -43,8 +48,8 @@ export async function fillFolder(
         })
       await syncFolder(folder)
     }
-    // The staging folder of a killed restore has the cluster's key, and may be as large as the
-    // backup.
+    // Earlier restores that were killed have left their staging folders. Those are removed, because
+    // each has the cluster's key, and may be as large as the backup.
     for (const name of await readdir(folder))
       if (name.startsWith(stagingPrefix)) await rm(join(folder, name), { recursive: true })
   } finally {
@@ -57,13 +62,16 @@ function moveOrderOf(name: string): number {
   return name === appNames.restored ? 1 : 0
 }
 
-/** The staging folders that killed restores have left beside this one. */
+/** Returns the staging folders that killed restores have left beside this one. */
 export async function earlierStagingFolders(staging: string): Promise<readonly string[]> {
   const names = (await readdir(dirname(staging))).filter(name => name.startsWith(stagingPrefix))
   return names.map(name => join(dirname(staging), name)).filter(path => path !== staging)
 }
 
-/** A folder that root makes on the app's volume goes to the owner of that volume. */
+/**
+ * Creates a folder and its missing parents. If root creates one, it gets the owner of its parent,
+ * so that a folder on the app's volume belongs to the owner of that volume.
+ */
 async function makeOwnedFolder(
   folder: string,
   make: (folder: string) => Promise<void>
@@ -76,11 +84,14 @@ async function makeOwnedFolder(
   if (process.getuid?.() === 0) await chown(folder, uid, gid).catch(() => undefined)
 }
 
-/** After a restore by root, the user who owns the folder must be able to start the app. */
+/**
+ * If root runs the restore, this gives the staged files to the owner of `folder`, who could
+ * otherwise not start the app.
+ */
 async function chownToFolderOwner(staging: string, folder: string): Promise<void> {
   const { uid, gid } = await stat(folder)
   if (process.getuid?.() !== 0 || uid === 0) return
-  // A network disk may refuse it, and has then chosen the owner itself.
+  // A network disk may refuse `chown`. Such a disk has chosen the files' owner itself.
   for (const name of await readdir(staging, { recursive: true }))
     await chown(join(staging, name), uid, gid).catch(() => undefined)
 }

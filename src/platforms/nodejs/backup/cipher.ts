@@ -1,6 +1,10 @@
 /**
- * Compression and authenticated encryption for the backup: deflate, and then AES-256-GCM. A random
- * salt gives each message a key of its own.
+ * Compression and authenticated encryption for the objects of a backup. To *seal* an object is to
+ * deflate its bytes, and then encrypt them with AES-256-GCM. The result is a random salt, the
+ * ciphertext and the authentication tag.
+ *
+ * Each object has a key of its own, derived by HKDF from the backup's secret and the salt. The
+ * object's name is authenticated too, so an object that is moved to another name does not open.
  */
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
@@ -12,14 +16,20 @@ const saltBytes = 24
 const tagBytes = 16
 /** A constant nonce is safe, because no key is used twice. */
 const nonce = new Uint8Array(12)
-/** Below this, handing the work to another thread costs more than doing it. */
+/**
+ * Fewer bytes than this are compressed or inflated synchronously, because handing the work to
+ * another thread would cost more than doing it.
+ */
 const syncBytesMax = 64 * 1024
 const chunkSize = 256 * 1024
 
 export const sealedBucketOf = ({ bucket, secret }: BackupSettings): SealedBucket =>
   new SealedBucket(bucket, cipherOf(secret))
 
-/** A name for a file's bytes, which tells nobody without the secret what they are. */
+/**
+ * Returns an HMAC of `text`, to name a file's bytes in the bucket. Without the secret, the name
+ * tells nobody what those bytes are.
+ */
 export const keyedHash = (secret: string, text: string): string =>
   createHmac('sha256', secret).update(`dynamesh stream name ${text}`).digest('hex').slice(0, 32)
 
@@ -52,7 +62,7 @@ function cipherOf(secret: string): Cipher {
         compressed.length < syncBytesMax
           ? inflateRawSync(compressed)
           : await promisify(inflateRaw)(compressed, { chunkSize })
-      // The `slice` of a Buffer would not copy.
+      // The result is a plain `Uint8Array`, because a caller's `slice` of a Buffer would not copy.
       return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
     }
   }
