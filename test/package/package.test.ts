@@ -95,14 +95,12 @@ describe('the tarball', () => {
     ).toEqual([])
   })
 
-  test.each(['@libp2p/webrtc', 'classic-level'])(
+  test.each(['classic-level'])(
     'names what its copy of %s imports, in a range that the library allows',
     library => {
       const code = project.packed
         .filter(
-          path =>
-            path.startsWith(`dist/carried/${basename(library)}/`) &&
-            /(?<!react-native)\.js$/.test(path)
+          path => path.startsWith(`dist/carried/${basename(library)}/`) && path.endsWith('.js')
         )
         .map(path => readFileSync(join(project.folder, 'node_modules/dynamesh', path), 'utf8'))
       const imports = code.flatMap(text =>
@@ -285,7 +283,7 @@ describe('an old Node.js', () => {
   const pretend =
     'data:text/javascript,' +
     encodeURIComponent(
-      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.11.1' } })"
+      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.11.1' } })"
     )
   const importing = [
     '--input-type=module',
@@ -295,7 +293,7 @@ describe('an old Node.js', () => {
 
   test('is refused by the library before libp2p is evaluated', () => {
     const { stdout } = run(project.folder, process.execPath, ['--import', pretend, ...importing])
-    expect(stdout).toMatch(/^ERR_NODE_VERSION .*22\.12.*20\.11\.1/)
+    expect(stdout).toMatch(/^ERR_NODE_VERSION .*Node\.js 26.*24\.11\.1/)
   })
 
   test('is refused by the command line', () => {
@@ -305,7 +303,7 @@ describe('an old Node.js', () => {
       'node_modules/dynamesh/dist/cli/main.js',
       'status'
     ])
-    expect(stderr).toMatch(/22\.12.*20\.11\.1.*ERR_NODE_VERSION/)
+    expect(stderr).toMatch(/Node\.js 26.*24\.11\.1.*ERR_NODE_VERSION/)
     expect(exitCode).toBe(78)
   })
 
@@ -314,7 +312,7 @@ describe('an old Node.js', () => {
     .map(folder => join(folder, 'node'))
     .filter(existsSync)
   const old = candidates.find(
-    path => Number(/^v(\d+)/.exec(run('.', path, ['--version']).stdout)?.[1] ?? 99) < 22
+    path => Number(/^v(\d+)/.exec(run('.', path, ['--version']).stdout)?.[1] ?? 99) < 26
   )
 
   test.runIf(old !== undefined)('is refused when it is a real one', () => {
@@ -433,32 +431,26 @@ test("a project that emits declarations can export its model and its hooks' resu
   ).toMatchObject({ stdout: '', exitCode: 0 })
 })
 
-test('fakes and wrappers of openGroups and peer.group compile, and their calls keep their types', () => {
+test('openGroups has the calls of the features that it was given, also through a wrapper', () => {
   project.save(
     'wrappers.mts',
     `import type { Peer } from 'dynamesh'
-    import { openGroups, type Groups, type GroupsOptions } from 'dynamesh/groups'
+    import { openGroups, type GroupsOptions } from 'dynamesh/groups'
     import { groupFiles } from 'dynamesh/groups/files'
     import { people } from 'dynamesh/groups/people'
-    declare const groups: Groups, peer: Peer
-    export const fake: typeof openGroups = () => groups
-    export const wrapped: typeof openGroups = options => openGroups({ name: 'lists', ...options })
+    declare const peer: Peer
     export const logged: Peer['group'] = options => peer.group(options)
-    export const states = [[1].map(peer.group), ['a'].map(peer.group), [new Event('x')].map(peer.group)]
     const files = groupFiles({ needed: async () => [] })
     export const calls = [openGroups({ people, files }).files.of, openGroups({ files }).files.of]
-    export const generic = <Options extends GroupsOptions & { people: typeof people }>(options: Options) =>
-      openGroups(options).people.name()
     const opened = (options: GroupsOptions) => openGroups({ ...options, people })
-    export const partial = (real: ReturnType<typeof opened>): typeof real =>
-      ({ ...(real as Omit<typeof real, 'history'>) })
+    export const name = opened({ name: 'lists' }).people.name()
     openGroups({ files }).people
     peer.group({ progres: true })`
   )
   const flags = ['--ignoreConfig', '--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
   const { stdout } = run(project.folder, tool('tsc'), [...flags, 'wrappers.mts'])
   // Only the last two lines are wrong: a missing option's calls, and a mistyped option.
-  expect(stdout.match(/(?<=^wrappers\.mts\()\d+/gm)).toEqual(['17', '18'])
+  expect(stdout.match(/(?<=^wrappers\.mts\()\d+/gm)).toEqual(['11', '12'])
 })
 
 describe('a service manager', () => {

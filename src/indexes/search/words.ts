@@ -14,6 +14,7 @@ export const tokenizerVersion = 1
  * tones of Thai and the dakuten of Japanese do, so they stay.
  */
 const accents =
+  // oxlint-disable-next-line no-misleading-character-class -- each mark is meant by itself
   /[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]|[\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7]|[\u064b-\u065f\u0670]|\u0640/gu
 /** Persian joins the parts of a word with U+200C, as French does with an apostrophe. */
 const apostrophes = /[‘’ʻʼ´`\u200c]/gu
@@ -60,23 +61,21 @@ const keyLengthMax = { word: 40, run: 8 } as const
 
 /** Removes the differences that a search ignores: case, accents, width, and the kind of kana. */
 function fold(text: string): string {
-  return (
-    text
-      .replace(apostrophes, "'")
-      .replace(fractions, ' $&')
-      .replace(zeroWidthBreaks, ' ')
-      .replace(arabicDigits, digit => String(digit.charCodeAt(0) % 16))
-      .normalize('NFKD')
-      .replace(accents, '')
-      .replace(invisibles, '')
-      // The way through upper case turns ẞ and ß into ss, and the dotless ı into i.
-      .toLowerCase()
-      .toUpperCase()
-      .toLowerCase()
-      .replace(specialLetters, letter => plainLetters[letter] ?? letter)
-      .replace(katakana, kana => String.fromCharCode(kana.charCodeAt(0) - katakanaOffset))
-      .normalize('NFC')
-  )
+  return text
+    .replace(apostrophes, "'")
+    .replace(fractions, ' $&')
+    .replace(zeroWidthBreaks, ' ')
+    .replace(arabicDigits, digit => String(digit.charCodeAt(0) % 16))
+    .normalize('NFKD')
+    .replace(accents, '')
+    .replace(invisibles, '')
+    // The way through upper case turns ẞ and ß into ss, and the dotless ı into i.
+    .toLowerCase()
+    .toUpperCase()
+    .toLowerCase()
+    .replace(specialLetters, letter => plainLetters[letter] ?? letter)
+    .replace(katakana, kana => String.fromCharCode(kana.charCodeAt(0) - katakanaOffset))
+    .normalize('NFC')
 }
 
 /** Splits at spaces and punctuation, and around each run of a script without spaces. */

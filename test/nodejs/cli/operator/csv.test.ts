@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { parse } from 'csv-parse/sync'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { guarded, unguarded } from '../../../../src/app/csv/formulas.ts'
 import { startServer } from '../../../../src/entry/server.ts'
@@ -86,6 +86,22 @@ test('a table that is not UTF-8 is refused, until --encoding names its encoding'
   for (const bytes of [utf16('id,title\na,Bath'), appended])
     for (const flags of ['', '--encoding utf-8', '--encoding windows-1252'])
       expect(await imported(bytes, flags)).toMatch(/zero bytes.*--encoding/)
+})
+
+test('a byte order mark that contradicts --encoding is refused, and names the right one', async () => {
+  const { imported } = await firm()
+  // Below a title, a misread mark would spoil no column's name, and so go unnoticed.
+  const text = '\uFEFFJobs\nid,title\na,Müller\n'
+  for (const [bytes, wrong, right] of [
+    [Buffer.from(text), 'windows-1252', 'utf-8'],
+    [Buffer.from(text, 'utf16le'), 'utf-16be', 'utf-16le'],
+    [Buffer.from(text, 'utf16le').swap16(), 'utf-16', 'utf-16be']
+  ] as const) {
+    expect(await imported(bytes, `--encoding ${wrong}`)).toMatch(
+      new RegExp(`line 1: .*byte order mark.*--encoding ${right}\\.`)
+    )
+    expect(await imported(bytes, `--encoding ${right}`)).toMatchObject({ a: { title: 'Müller' } })
+  }
 })
 
 test('a cell gets the type of its field, and a doubt is settled by its column or a flag', async () => {
@@ -360,9 +376,9 @@ test('an exported table runs no formula, and comes back as it was', async () => 
   })
 })
 
-test('the apostrophes against formulas can be taken off any text', () => {
+test('the apostrophes against formulas can be taken off any text', async () => {
   const unit = fc.constantFrom(...`'"=-@;,\t\n a(`.split(''))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), text => {
       expect(unguarded(guarded(text))).toBe(text)
       expect(guarded(text)).not.toMatch(/^[-@\t\n]|(^|[,;\t\n])"*(=|[-@]a*\()/)
