@@ -39,7 +39,7 @@ const model = defineModel({
     blobs: { codec: json(), merge: 'last-write-wins' },
     links: { of: text(), schema: z.string().refine(link => new URL(link).protocol === 'https:') },
     nothing: { of: text(), schema: failing },
-    reports: { of: text(), bytesMax: 300 },
+    reports: { of: text(), bytesMax: 200 },
     votes: { of: text() }
   },
   public: {
@@ -90,8 +90,9 @@ test('offline typing is refused at the bound, and the text before that is saved'
   peer.cutNetwork(true)
   const type = () => outcomeOf(reports.update('1', old => `${old}x`))
   let typed = 0
-  while (typed < 300 && (await type()) === 'taken') typed += 1
-  expect(await type()).toBe('The entry would have 301 bytes, and may have 300.')
+  let outcome = await type()
+  for (; typed < 200 && outcome === 'taken'; outcome = await type()) typed += 1
+  expect(outcome).toBe('The entry would have 201 bytes, and may have 200.')
   peer.cutNetwork(false)
   await peer.sent()
   const stored = server.collection('reports', { of: text() })
