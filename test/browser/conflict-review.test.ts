@@ -8,7 +8,7 @@ import {
   type ConflictReviewProps,
   type ConflictReviewState
 } from '../../src/entry/indexes-react.ts'
-import { map, multiValue, number, record, text, type Peer } from '../../src/entry/public.ts'
+import { flag, map, multiValue, number, record, text, type Peer } from '../../src/entry/public.ts'
 import { useEntries, useEntry, useHasConflicts } from '../../src/entry/react.ts'
 import { eventually } from '../setup/until.ts'
 import { reconnect, twoUsers } from '../unit/app/devices.ts'
@@ -52,7 +52,7 @@ test('a choice that fails says why, and its question stays', async () => {
   await reconnect(ada)
   let isClosed = true
   const collection = ada.collection('items', {
-    of: itemsOf(ada).type!,
+    of: record({ title: text(), done: flag() }),
     check: () => {
       if (isClosed) throw new Error('The list is closed.')
     }

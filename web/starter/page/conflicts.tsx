@@ -22,5 +22,5 @@ export function Conflicts() {
 
 function Photo({ photo }: Pick<Task, 'photo'>) {
   const { url, state } = useFile(useShownTeam().session?.files, photo)
-  return url ? <img src={url} alt='Photo' /> : `Photo: ${state}`
+  return url ? <img src={url} alt='An attachment' /> : `Photo: ${state}`
 }
