@@ -21,7 +21,7 @@ const modelOf = (of: DataType<unknown>, edit: readonly string[], revision = 1) =
     collections: { jobs: { of } },
     roles: {
       boss: { jobs: 'write', members: 'manage' },
-      technician: { jobs: { add: edit, edit } },
+      technician: { jobs: { add: edit as never, edit: edit as never } },
       dispatcher: {},
       archivist: {}
     }

@@ -34,9 +34,9 @@ const pizza: Cost = {
 const secret = encrypted(cost, [{ id: 'key', key: new Uint8Array(32).fill(7) }])
 const [ada, ben, cem] = [0, 1, 2]
 
-const losersOf = ({ conflicts }: { conflicts?: Conflicts }) =>
+const losersOf = ({ conflicts = {} }: { conflicts?: Conflicts }) =>
   Object.fromEntries(
-    Object.entries(conflicts ?? {}).map(([field, all]) => [field, all?.map(({ value }) => value)])
+    Object.entries(conflicts).map(([field, all]) => [field, all?.map(({ value }) => value)])
   )
 
 describe.each([
