@@ -52,8 +52,8 @@ export interface WriteEffect {
   /** True if its causal context claims edits of other devices that the entry lacks. */
   speaksForOthers(peerId: string): boolean
   /**
-   * The stored bytes of the entry, less the CRDT metadata that it had. A result of up to `bytesMax`
-   * may be an overestimate.
+   * The stored bytes of the entry, less its stamps and the CRDT metadata that it had. A result of up
+   * to `bytesMax` may be an overestimate.
    */
   bytesBeyond(bytesMax: number): number
   /** The same before the write. */

@@ -12,7 +12,9 @@ import {
   emptyNode,
   JSON_TEXT,
   parsed,
+  plainOf,
   REGISTER_NODE,
+  WRITERS_NODE,
   type DotStore
 } from './dot-store.ts'
 import { isStamped, isWellFormed, liveValues, versionOf } from './stamps.ts'
@@ -62,6 +64,15 @@ export function malformedIn(
   }
   visit(rootType, after.root, before?.root ?? emptyNode, [])
   return misfits
+}
+
+/** The bytes of a store's stamps, and of its list of writers. */
+export function stampBytes({ root }: DotStore): number {
+  const inNode = ({ values, children }: DotNode): number =>
+    values.reduce((sum, value) => sum + (isStamped(value) ? value[ACTOR].length : 0), 0) +
+    [...children.values()].reduce((sum, child) => sum + inNode(child), 0)
+  const writers = root.children.get(WRITERS_NODE)
+  return inNode(root) + (writers ? JSON.stringify([WRITERS_NODE, plainOf(writers)]).length : 0)
 }
 
 /** A register's values around a write. `original` has them as they were before an upgrade. */

@@ -28,7 +28,7 @@ import {
   speaksForOthers,
   statedFields
 } from '../../crdt/audit.ts'
-import { malformedIn } from '../../crdt/conflict-audit.ts'
+import { malformedIn, stampBytes } from '../../crdt/conflict-audit.ts'
 import { childOf, decodeStore, emptyNode, isSameJson, type DotStore } from '../../crdt/dot-store.ts'
 import { dryRunEdit } from '../../crdt/edit.ts'
 import { originalsIn } from '../../crdt/originals.ts'
@@ -218,11 +218,12 @@ function dataTypeEffect(
         speaksForOthers({ before, after: storeAfter(), device: deviceOf(peerId), mayUpgrade })
       )
     },
-    // Both sizes leave out the CRDT metadata that the entry had already, up to `metadataBytesMax`.
+    // Both sizes leave out the CRDT metadata that the entry had already, and the stamps, up to
+    // `metadataBytesMax`. Otherwise an entry would become too large by being edited in many visits.
     bytesBefore: () => {
       const before = storeBefore()
-      const metadata = before === undefined ? 0 : Math.min(metadataBytes(before), metadataBytesMax)
-      return largestValueBytes(change.before) - metadata
+      const metadata = before === undefined ? 0 : metadataBytes(before) + stampBytes(before)
+      return largestValueBytes(change.before) - Math.min(metadata, metadataBytesMax)
     },
     bytesBeyond: bytesMax => {
       // The common case needs no decoding: even with all metadata, the entry is within the limit.
@@ -233,8 +234,13 @@ function dataTypeEffect(
       const isUpgrade =
         mayUpgrade && before !== undefined && before.version < writtenStore().version
       const metadata = before === undefined ? 0 : metadataBytes(isUpgrade ? storeAfter() : before)
-      const exempt = Math.min(metadata, metadataBytes(storeAfter()), metadataBytesMax)
-      return Math.max(afterBytes().length, bytes.length) - exempt
+      const kept = Math.min(metadata, metadataBytes(storeAfter()))
+      const exempt = (store: DotStore): number =>
+        Math.min(kept + stampBytes(store), metadataBytesMax)
+      return Math.max(
+        afterBytes().length - exempt(storeAfter()),
+        bytes.length - exempt(writtenStore())
+      )
     }
   }
 }
