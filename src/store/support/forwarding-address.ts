@@ -4,7 +4,6 @@
  * the entry may write it. The entries themselves say whether they belong together.
  */
 import { forwardingPlacesMax } from '../../dynamo/core/limits.ts'
-import type { SiblingInfo } from '../api/requests.ts'
 
 /** The place of an entry. */
 export type EntryPath = readonly [list: string, id: string]
@@ -15,7 +14,7 @@ export function isEntryPath(given: unknown): given is EntryPath {
 
 /** `first`, and then the places that these siblings name. */
 export function placesIn(
-  siblings: readonly SiblingInfo[],
+  siblings: readonly { readonly text: string | undefined; readonly hybridTime: number }[],
   ...first: readonly EntryPath[]
 ): readonly EntryPath[] {
   const named = siblings

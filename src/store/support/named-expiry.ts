@@ -1,3 +1,4 @@
+/** The rule that a put over an expiring entry must say what becomes of the expiry. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 

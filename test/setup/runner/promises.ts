@@ -12,6 +12,7 @@ export const testsOfPromises: Readonly<Record<string, readonly string[]>> = {
   "A lost machine loses no device's edit": ['test/nodejs/store/backup/lost-machine.test.ts'],
   'Nobody gets in who was not invited': ['test/nodejs/store/engine/secret.test.ts'],
   'Concurrent writes are all kept': ['test/e2e/store/tabs.test.ts'],
+  'No edit of a field disappears': ['test/unit/store/crdt/conflict-histories.test.ts'],
   'never conflicts with what its writer has read': [
     'test/simulated/dynamo/replica/siblings.test.ts'
   ],

@@ -27,7 +27,7 @@ export interface ResolveOptions<Field> extends UpdateOptions {
  * It writes nothing and answers `undefined` if the entry or the field's key has been deleted. It
  * fails with `ERR_OPTIONS` if `value` is given for conflicts of several fields, or of none.
  *
- * @example await resolveConflicts(items, 'milk', conflicts?.title, { value: 'Oat milk' })
+ * @example await resolveConflicts(items, 'milk', (await items.get('milk')).conflicts?.title, { value: 'Oat milk' })
  */
 export async function resolveConflicts<Value, Field>(
   collection: Pick<Collection<Value>, 'update' | 'type'>,

@@ -48,10 +48,12 @@ test.each(kinds)('a put of %s counts once beside its restored draft', async kind
   const sync = await cluster.ask(device, async peer => peer.sync())
   cluster.heal()
   expect(await cluster.runUntil(() => sync.snapshot() === 'on the server')).toBe(true)
-  expect((await cluster.ask(ada, peer => carts(peer).get('c'))).value).toEqual({
-    count: 46,
-    goods: { tea: 4 }
-  })
+  // A put states what differs from the device's copy, so the other's two and her jam stay.
+  expect((await cluster.ask(ada, peer => carts(peer).get('c'))).value).toEqual(
+    kind === 'an entry that another has changed'
+      ? { count: 48, goods: { jam: 1, tea: 4 } }
+      : { count: 46, goods: { tea: 4 } }
+  )
 })
 
 test('an entry stays in the view when the owners say that its restored draft is superseded', async () => {
