@@ -1,5 +1,5 @@
 /** The exports that the browser's and the Node.js entry of `dynamesh` have in common. */
-export type { Annotations, SchemaIssue } from '../store/api/annotations.ts'
+export type { Remarks, SchemaIssue } from '../store/api/remarks.ts'
 export type {
   Codec,
   CodecCollection,

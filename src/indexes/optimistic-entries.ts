@@ -6,7 +6,7 @@
  * edit within its call. So the index decides only which entries are shown and in which order, and
  * each of them takes its value from `liveEntry`.
  */
-import { annotationsOf } from '../store/api/annotations.ts'
+import { remarksOf } from '../store/api/remarks.ts'
 import type { Collection, LiveEntry } from '../store/api/collections.ts'
 import { live, type Live } from '../store/support/live.ts'
 import { isSameData } from '../store/support/same-data.ts'
@@ -77,5 +77,5 @@ function latestOf<Value>(
   const { value } = latest
   if (value === undefined) return undefined
   const { id, key } = indexed
-  return { id, key, value, ...annotationsOf(latest) }
+  return { id, key, value, ...remarksOf(latest) }
 }

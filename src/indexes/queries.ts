@@ -6,7 +6,7 @@
  * *overlay* (`overlay.ts`), and hide the stored ones. `findRows` merges both in order.
  * `findEntries` then reads the value of each entry that was found.
  */
-import { annotationsOf } from '../store/api/annotations.ts'
+import { remarksOf } from '../store/api/remarks.ts'
 import { isSameData } from '../store/support/same-data.ts'
 import type { IndexedItem } from './entry-rows.ts'
 import { entryOfRow, keyOfRow, type Span } from './key-order.ts'
@@ -195,7 +195,7 @@ export async function findEntries<Value>(
       // An offline device has no copy of this entry, so the result lacks it.
       if (found === undefined) result.isWhole = false
       else if (value !== undefined && found.rows.includes(row)) {
-        const entry = { id, key: keyOfRow(row), value, ...annotationsOf(found.item) }
+        const entry = { id, key: keyOfRow(row), value, ...remarksOf(found.item) }
         const known = earlier.get(id)
         entries.set(id, known !== undefined && isSameData(known, entry) ? known : entry)
       } else if (!corrected.has(id)) {

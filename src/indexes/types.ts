@@ -1,6 +1,6 @@
 /** The public types of `dynamesh/indexes`. */
 import type { StoreError } from '../dynamo/core/errors.ts'
-import type { Annotations } from '../store/api/annotations.ts'
+import type { Remarks } from '../store/api/remarks.ts'
 import type { Collection, Entry, Item, Known } from '../store/api/collections.ts'
 import type { SiblingInfo } from '../store/api/requests.ts'
 import type { Live } from '../store/support/live.ts'
@@ -29,7 +29,7 @@ export type KeyPrefix<Key extends IndexKey> = Key extends readonly [
   : Readonly<Partial<Key>>
 
 /** What a key function gets besides the entry's value. */
-export interface IndexedEntry<Value> extends Pick<Item<Value>, 'values'>, Annotations<Value> {
+export interface IndexedEntry<Value> extends Pick<Item<Value>, 'values'>, Remarks<Value> {
   readonly id: string
   /** The entry's concurrent writes as they are stored, deletes included. */
   readonly siblings: readonly SiblingInfo[]

@@ -4,7 +4,7 @@
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Annotations } from '../../store/api/annotations.ts'
+import type { Remarks } from '../../store/api/remarks.ts'
 import type { Entry } from '../../store/api/collections.ts'
 import { copyWithoutMinusZero } from '../../store/peer/collections/json-codec.ts'
 import { printableJson } from '../../store/support/escape.ts'
@@ -21,9 +21,9 @@ export function plainEntries<Value>(
   rows: readonly Entry<Value>[]
 ): readonly Entry<Value>[] {
   const failures = new Map<string, StoreError>()
-  const plain = rows.flatMap(({ id, value, ...annotations }) => {
+  const plain = rows.flatMap(({ id, value, ...remarks }) => {
     try {
-      return [{ id, value: copyWithoutMinusZero(value), ...plainAnnotations(annotations) }]
+      return [{ id, value: copyWithoutMinusZero(value), ...plainRemarks(remarks) }]
     } catch (error) {
       failures.set(printableJson([list, id]), error as StoreError)
       return []
@@ -40,9 +40,9 @@ export function plainEntries<Value>(
 }
 
 /** A losing value that is no plain JSON must not hide its row. The page's own read will have it. */
-function plainAnnotations<Value>(annotations: Annotations<Value>): Annotations<Value> {
+function plainRemarks<Value>(remarks: Remarks<Value>): Remarks<Value> {
   try {
-    return copyWithoutMinusZero(annotations)
+    return copyWithoutMinusZero(remarks)
   } catch {
     return {}
   }

@@ -5,7 +5,7 @@
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { annotationsOf } from '../../store/api/annotations.ts'
+import { remarksOf } from '../../store/api/remarks.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import { boundText } from '../../store/api/first-value.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -144,7 +144,7 @@ function rowsOf<Value>(
       collection.list,
       items.flatMap(({ id, siblings }) => {
         const { value, ...read } = collection.decode(id, siblings)
-        return value === undefined ? [] : [{ id, value, ...annotationsOf(read) }]
+        return value === undefined ? [] : [{ id, value, ...remarksOf(read) }]
       })
     ),
     writes: items.map(({ id, siblings }) => [id, siblings.map(writeOf)])

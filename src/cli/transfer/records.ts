@@ -16,7 +16,7 @@
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
-import type { SchemaIssue } from '../../store/api/annotations.ts'
+import type { SchemaIssue } from '../../store/api/remarks.ts'
 import type { Conflicts } from '../../store/api/conflicts.ts'
 import type { Loser } from '../../store/crdt/added-conflicts.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'

@@ -4,7 +4,7 @@
  * the status needs no list of the app's collections.
  */
 import { useEffect, useMemo } from 'react'
-import type { Annotations } from '../../store/api/annotations.ts'
+import type { Remarks } from '../../store/api/remarks.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
 import { useLive } from './use-live.ts'
@@ -39,7 +39,7 @@ export function useReportedConflicts(peer: object | undefined, hasConflicts: boo
 
 export function useReportedEntries<Value>(
   peer: object | undefined,
-  entries: readonly Annotations<Value>[]
+  entries: readonly Remarks<Value>[]
 ): void {
   const hasConflicts = useMemo(() => entries.some(({ conflicts }) => conflicts), [entries])
   useReportedConflicts(peer, hasConflicts)

@@ -1,7 +1,7 @@
 /** The public types of `dynamesh/tanstack`. */
 import type { CollectionConfig, PendingMutation } from '@tanstack/db'
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { SchemaIssue } from '../../store/api/annotations.ts'
+import type { SchemaIssue } from '../../store/api/remarks.ts'
 import type { CollectionReads } from '../../store/api/collections.ts'
 import type { Conflicts } from '../../store/api/conflicts.ts'
 import type { Source } from '../../store/api/requests.ts'

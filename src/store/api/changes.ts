@@ -1,6 +1,6 @@
 /** The public types of a list's change feed, whose cursor survives restarts. */
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Annotations } from './annotations.ts'
+import type { Remarks } from './remarks.ts'
 import type { RangeEntry } from './requests.ts'
 
 export interface ChangesOptions {
@@ -41,7 +41,7 @@ export interface CollectionChanges<Value> extends Omit<ListChanges, 'changes'> {
   readonly changes: readonly ({
     readonly id: string
     readonly value: Value | undefined
-  } & Annotations<Value>)[]
+  } & Remarks<Value>)[]
   /**
    * Changed entries with a value that this client cannot read. If none of its values can be read,
    * an entry is not among the `changes`.

@@ -2,7 +2,7 @@
 import type { ClearCollectionOptions, ClearResult } from './clearing.ts'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Annotations } from './annotations.ts'
+import type { Remarks } from './remarks.ts'
 import type { DataType } from './data-types.ts'
 import type { Live } from '../support/live.ts'
 import type { ChangesOptions, CollectionChanges } from './changes.ts'
@@ -116,7 +116,7 @@ export interface CollectionOptions<Value>
   extends Partial<DataTypeCollectionOptions<Value>>, Partial<CodecCollectionOptions<Value>> {}
 
 /** The result of reading one entry. */
-export interface Item<Value> extends Annotations<Value> {
+export interface Item<Value> extends Remarks<Value> {
   /** All readable values merged; `undefined` when there is none. */
   readonly value: Value | undefined
   readonly values: readonly Value[]
@@ -127,7 +127,7 @@ export interface Item<Value> extends Annotations<Value> {
   readonly from: Source
 }
 
-export interface Entry<Value> extends Annotations<Value> {
+export interface Entry<Value> extends Remarks<Value> {
   readonly id: string
   readonly value: Value
 }
@@ -154,7 +154,7 @@ export interface Known {
 }
 
 export type LiveEntries<Value> = Entries<Value> & Known
-export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Annotations<Value> & Known
+export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Remarks<Value> & Known
 
 /** The reading calls of a collection. They fail like {@link Peer.get}. */
 export interface CollectionReads<Value> {
@@ -323,7 +323,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
   decode(
     id: string,
     siblings: readonly SiblingInfo[]
-  ): Pick<Item<Value>, 'value' | 'values' | 'error'> & Annotations<Value>
+  ): Pick<Item<Value>, 'value' | 'values' | 'error'> & Remarks<Value>
 }
 
 /**

@@ -6,7 +6,7 @@ import { hooksOf } from '../extension/hooks.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { partBytes } from '../support/key-input.ts'
-import { annotationsOf } from './annotations.ts'
+import { remarksOf } from './remarks.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from './collections.ts'
 import type { KeyPart } from './keys.ts'
 import type { Rendered, RenderedRows } from './rendered.ts'
@@ -88,7 +88,7 @@ export function showing<Value>(
 ): LiveRows<Value> {
   const [first] = entries
   if ('id' in rendered)
-    return { ...unknownEntry, value: first?.value, ...annotationsOf(first ?? {}), isKnown: true }
+    return { ...unknownEntry, value: first?.value, ...remarksOf(first ?? {}), isKnown: true }
   const next = boundBytes(rendered.next)
   return { ...unknownEntries, entries, next, isWhole: next === undefined, isKnown: true }
 }

@@ -2,7 +2,7 @@
  * The types of server-side rendering: rows that a back end has read for a page, as plain JSON. The
  * page passes them to a live query as its option `initial` (`first-value.ts`).
  */
-import type { Annotations } from './annotations.ts'
+import type { Remarks } from './remarks.ts'
 
 /** One sibling of an entry. Here and below, bytes are a text with one character for each. */
 export type RenderedWrite = readonly [
@@ -20,7 +20,7 @@ export interface RenderedRows<Value = unknown> {
   readonly list: string
   /** When the read began, in milliseconds since 1970. */
   readonly readAt: number
-  readonly entries: readonly ({ readonly id: string; readonly value: Value } & Annotations<Value>)[]
+  readonly entries: readonly ({ readonly id: string; readonly value: Value } & Remarks<Value>)[]
   /** By these, a device tells whether its own copy is newer, and merges its unsent edits. */
   readonly writes: readonly (readonly [id: string, siblings: readonly RenderedWrite[]])[]
 }

@@ -4,7 +4,7 @@
  * the value at a path within the entry. A *refinement* is a rule that the app has written as a
  * function, such as one across two fields.
  */
-import type { SchemaIssue } from '../api/annotations.ts'
+import type { SchemaIssue } from '../api/remarks.ts'
 import type { DataType } from '../api/data-types.ts'
 import { isSameData } from '../support/same-data.ts'
 

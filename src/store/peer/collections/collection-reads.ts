@@ -7,7 +7,7 @@
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { keyBytesMax } from '../../../dynamo/core/limits.ts'
-import { annotationsOf, hasSameAnnotations } from '../../api/annotations.ts'
+import { remarksOf, hasSameRemarks } from '../../api/remarks.ts'
 import type {
   Collection,
   CollectionReads,
@@ -312,8 +312,8 @@ function entryDecoder<Value>(
     let row: Entry<Value> | undefined
     if (value !== undefined) {
       const isUnchanged =
-        before !== undefined && hasSameAnnotations(before, read) && isSameData(before.value, value)
-      row = isUnchanged ? before : { id, value, ...annotationsOf(read) }
+        before !== undefined && hasSameRemarks(before, read) && isSameData(before.value, value)
+      row = isUnchanged ? before : { id, value, ...remarksOf(read) }
     }
     const decodedItem = { row, fault: error && { id, error } }
     decoded.set(item, decodedItem)
@@ -358,7 +358,7 @@ function collectionChanges<Value>(
     return {
       ...page,
       changes: read.flatMap(({ id, value, error, ...rest }) =>
-        value === undefined && error !== undefined ? [] : [{ id, value, ...annotationsOf(rest) }]
+        value === undefined && error !== undefined ? [] : [{ id, value, ...remarksOf(rest) }]
       ),
       unreadable: read.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
     }

@@ -15,7 +15,7 @@ export interface SchemaIssue {
 }
 
 /** What a read says about an entry beside its value. Each is only there if it applies. */
-export interface Annotations<Value> {
+export interface Remarks<Value> {
   /**
    * Only there if the entry was written with a higher `version` than this collection has: that
    * version. The entry may then have fields that this app does not show.
@@ -37,13 +37,13 @@ export interface Annotations<Value> {
 
 const names = ['newerVersion', 'lastChange', 'conflicts', 'issues'] as const
 
-/** The annotations that a read has, without its other members. */
-export function annotationsOf<Value>(read: Annotations<Value>): Annotations<Value> {
-  const annotations: Record<string, unknown> = {}
-  for (const name of names) if (read[name] !== undefined) annotations[name] = read[name]
-  return annotations
+/** The remarks that a read has, without its other members. */
+export function remarksOf<Value>(read: Remarks<Value>): Remarks<Value> {
+  const remarks: Record<string, unknown> = {}
+  for (const name of names) if (read[name] !== undefined) remarks[name] = read[name]
+  return remarks
 }
 
-export function hasSameAnnotations<Value>(a: Annotations<Value>, b: Annotations<Value>): boolean {
+export function hasSameRemarks<Value>(a: Remarks<Value>, b: Remarks<Value>): boolean {
   return names.every(name => isSameData(a[name], b[name]))
 }
