@@ -43,7 +43,7 @@ test('an upgraded entry tells an old app which field was converted', () => {
   const old = dataTypeFormat({ of: record({ euros: number() }) })
   const siblings = siblingsOf(new TextEncoder().encode(upgraded))
   expect(old.read(siblings)).toMatchObject({ value: { euros: 8 }, newerVersion: 2 })
-  const page = new World(prng(1)).page('ben')
+  const page = new World(prng(1)).open('ben')
   expect(() => page.update(old, siblings, () => ({ euros: 9 }))).toThrow(
     expect.objectContaining({ code: 'ERR_STORE_VERSION' })
   )
