@@ -9,7 +9,10 @@
 import type { FaultSelection } from './run/run-profile.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
 
-/** The options of a run with any kinds of faults. A story may add options, which shrinking keeps. */
+/**
+ * The options of a run with any kinds of faults. A kind of simulation may add options of its own,
+ * which shrinking keeps.
+ */
 type AnyOptions = SimulationOptions<string>
 
 export type Simulate<Options> = (options: Options) => Promise<SimulationResult>

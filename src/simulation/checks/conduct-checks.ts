@@ -67,8 +67,9 @@ export class ConductChecks {
   readonly #ringChangedMs = new Map<PeerId, number>()
   readonly #joiningPeers = new Set<PeerId>()
   /**
-   * The latest record of each member that an observer has seen. The key is the observer's run,
-   * because a peer that loses its storage starts a new run.
+   * The latest record of each member that an observer has seen. The key is the observer's
+   * `RingPeer`, its protocol state, and not its id. A peer that loses its storage gets a new one,
+   * and may then have older records.
    */
   readonly #lastRecords = new WeakMap<RingPeer, Map<PeerId, MemberRecord>>()
   /** The hash of the content that was seen under each version of a member's record. */
@@ -227,8 +228,9 @@ export class ConductChecks {
    * write.
    */
   #checkDurable(call: AskedCall, { durable: isDurable, coordinator, wallTime }: PutAnswer): void {
-    // A server that misses its quorum by a moment has written the put all the same. The second
-    // owner that is asked may be a tab, which only repeats that write, with a `wallTime` of 0.
+    // A server that misses its quorum by a moment has written the put all the same. The caller then
+    // asks a second owner, which may be a tab. That tab counts as the coordinator, but only repeats
+    // the server's write, and answers with a `wallTime` of 0.
     const isRepeatedWrite = wallTime === 0
     if (isDurable && isRepeatedWrite) return
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
@@ -297,8 +299,8 @@ export class ConductChecks {
   }
 
   /**
-   * A view only grows. Unless a disk loses data, a peer never publishes two different records with
-   * one version.
+   * A peer's view of the members never goes back to an older record. Unless a disk loses data, a
+   * peer never publishes two different records with one version.
    */
   #checkViewUpdate(observer: PeerId, member: PeerId): void {
     const { ringPeer } = this.#cluster.peer(observer)
@@ -335,7 +337,9 @@ export class ConductChecks {
     for (const { key, dot, atMs } of this.#acknowledged) {
       const owners = cluster.owners(key, peer)
       if (atMs > beforeMs || !owners.includes(peer) || this.#holds(peer, key, dot)) continue
-      // A full context forgets superseded writes, and the newcomer's may be the first to do so.
+      // A vector clock with `contextActorsMax` actors is truncated, and forgets superseded writes.
+      // The newcomer's may be the first that is. A write then counts as lacking only if an owner
+      // still has it as a sibling.
       const isFull = (cluster.copy(peer, key)?.context.vector.size ?? 0) >= contextActorsMax
       const isCurrentAt = (owner: PeerId): boolean =>
         cluster.copy(owner, key)?.siblings.some(each => compareDots(each.dot, dot) === 0) === true

@@ -1,7 +1,7 @@
 /**
- * The liveness check. What must follow once faults have stopped: all owners of a key hold
- * byte-identical records, nobody else holds anything of it, no hint remains, and all peers see the
- * same members and the same ring.
+ * The liveness check. Once faults have stopped, the cluster must reach this state: all owners of a
+ * key hold byte-identical records, nobody else holds anything of it, no hint remains, and all peers
+ * see the same members and the same ring.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoredRecord, WholeRecord } from '../../dynamo/core/versions/record.ts'

@@ -35,7 +35,7 @@ import { describeRecord, keyText } from '../cluster/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 
-/** A tombstone that was reaped, and the run of the peer that remembers it. */
+/** A tombstone that was reaped. `startedAtMs` is the peer's last start, to notice a restart. */
 interface Reaping {
   readonly context: CausalContext
   readonly startedAtMs: number | undefined
@@ -172,8 +172,8 @@ export class DeleteChecks {
   }
 
   /**
-   * Notices a reaping on the disk, in case the peer crashes before it reports one: the tombstone's
-   * index row and its copy are gone, and the grace period has passed.
+   * Notices a reaping on the disk, in case the peer crashes before it reports one: the key's row in
+   * the peer's index of tombstones is deleted, its copy is gone, and the grace period has passed.
    */
   #onRowDeleted(peer: PeerId, storageKey: Uint8Array): void {
     const tombstone =
@@ -193,7 +193,10 @@ export class DeleteChecks {
     )
   }
 
-  /** Within one run a peer remembers what it reaped for a while, and must not store it again. */
+  /**
+   * A peer remembers what it has reaped for a while, unless it restarts. Meanwhile it must not
+   * store that again.
+   */
   #checkNotStoredAgain(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
     const { cluster } = this.#dependencies
     const copyId = copyIdOf(peer, key)

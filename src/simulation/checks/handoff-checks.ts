@@ -4,8 +4,8 @@
  * holds nothing that its successors lack. If its departure was acknowledged, another peer has
  * recorded it on disk.
  *
- * Anything that an owner has ever held counts, because it drops copies by the same rule, perhaps
- * under a newer ring. Exceptions:
+ * Anything that an owner has ever held counts, even if it is gone there now. Ben's server may have
+ * got Ada's copy, and passed it on under a newer ring, by this same rule. Exceptions:
  *
  * - The one damaged disk of a run may have lost what it acknowledged.
  * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to

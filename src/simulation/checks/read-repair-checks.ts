@@ -124,7 +124,8 @@ export class ReadRepairChecks {
     if (isUpToDate()) return
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
-    // A peer whose lost storage comes back starts a new run in the same process, without its reads.
+    // A peer whose lost storage comes back gets a new `ringPeer` in the same process. That has none
+    // of the earlier reads, so it owes no repair.
     const { ringPeer } = peer
     cluster.time.after(replyWaitMs, () => {
       // A peer that lost ownership while the read still listened is not repaired, so check only

@@ -88,7 +88,8 @@ export class SafetyChecks {
   /** Deletes that at least one peer has reaped. */
   readonly #reaped = new Set<RequestId>()
   /**
-   * Values shown beside a newer one because their request was coordinated twice: allowed, and rare.
+   * Counts the values that were shown beside a newer one, because two coordinators have each
+   * written their request. That is allowed, and rare.
    */
   repeatedShown = 0
 
@@ -175,7 +176,8 @@ export class SafetyChecks {
     isDurable: boolean
   ): void {
     const copy = this.#copies.get(copyName(peer, key))
-    // A write with large values cannot be returned at once, so its retry is written again.
+    // A copy with large values is not checked. Those values lie in rows of their own, so the
+    // replica cannot answer a retry with the first write at once, and writes it again.
     const before =
       copy === undefined || peer === this.#damaged() || !isWhole(copy) ? [] : copy.siblings
     for (const { dot, request } of siblings) {
@@ -457,8 +459,9 @@ export class SafetyChecks {
   }
 
   /**
-   * True for a write followed by more writes than a context lists. It may reappear if it is
-   * retried, or if a second coordinator stored it.
+   * A context names only the last `seenWritesMax` writes by their request ids. This is true for a
+   * write that so many others have followed. Such a write may reappear if it is retried, or if a
+   * second coordinator stored it.
    */
   #isLongAgo(request: RequestId): boolean {
     const writes = this.#history.of(this.#history.get(request)?.key ?? '')

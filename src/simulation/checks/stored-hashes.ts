@@ -1,8 +1,9 @@
 /**
  * A disk invariant: the stored Merkle hash of each partition equals the hash of that partition's
- * index rows. Partitions that are marked as outdated or have an unreadable row are skipped. The
- * saved hashes and item counts of each list, its *tally*, must match the list's rows too. These
- * hashes are additive, so stored names call them `sum`.
+ * *index rows*, each of which has one key and the hash of its record. Partitions that are marked as
+ * outdated or have an unreadable row are skipped. The saved hashes and item counts of each list,
+ * its *tally*, must match the list's rows too. These hashes are additive, so stored names call them
+ * `sum`.
  */
 import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../dynamo/core/ring/position.ts'

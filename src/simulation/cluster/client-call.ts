@@ -1,6 +1,8 @@
 /**
  * Makes the gets, puts and list reads of simulated clients. Each goes through a peer's public API,
- * and its result or error becomes an *answer* that the checks can inspect.
+ * and its result or error becomes an *answer* that the checks can inspect. That API gives a context
+ * as an opaque token. With the cluster's `seal`, a token is made from a vector clock
+ * (`sealContext`), or turned back into one (`openContext`).
  */
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { assert, isStoreError, StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
@@ -268,8 +270,9 @@ export async function writeKey(
       outcome.status === 'ok',
       `a write that ended as ${outcome.status} was told to its caller as a success`
     )
-    // While a retry is read back, the outbox may send the write once more with its own W, and the
-    // outcome is then that of this later attempt. A delete tells its caller no W.
+    // While a caller's retry still reads the key back, the outbox may send the write once more with
+    // its own W, and the outcome is then that of this later attempt. A delete tells its caller no
+    // W.
     const w = 'w' in result ? result.w : Math.min(outcome.w, quorum)
     return { ...outcome, w, context: readContext(openContext(seal, bytes, result.context)) }
   }

@@ -123,7 +123,7 @@ export class Cluster {
   readonly configuration: ClusterConfiguration
   /** Set it to see what happens. */
   observer: ClusterObserver = {}
-  /** Peers of another configuration, which must not get in. */
+  /** *Strangers* are peers of another configuration, which must not get in. */
   readonly strangers: SimulatedPeer[] = []
   /** Peers that have left for good. */
   readonly departed: Set<PeerId> = new Set()
@@ -561,8 +561,8 @@ export class Cluster {
     this.departed.add(peer)
     if (!isHeard) this.unheard.add(peer)
     this.time.after(0, () => {
-      // A peer that knows only members that have left is stranded, so its operator gives it new
-      // addresses.
+      // A peer that knows only members that have left can reach nobody. So, as its operator would,
+      // this gives it new peers to join by.
       for (const other of this.running()) {
         const isStranded = other.ringPeer?.view.present.every(
           known => known === other.peer || this.departed.has(known)

@@ -308,7 +308,7 @@ export class PeerRun {
         .filter(entrance => this.ringPeer?.neighbourhood.isDistant(entrance) !== true)
       network.want(peer, [...peers.map(wanted => wanted.peer), ...entrances])
     }
-    // A cut ends with the run that has made it.
+    // If an earlier run has taken the peer offline, as by `cutNetwork`, that ends with the restart.
     network.cutItself(peer, false)
     return {
       peerId: peer,

@@ -4,8 +4,8 @@
  */
 
 /**
- * Tasks that are queued at once: a turn of the event loop costs more than most events of a
- * simulation, and they share it.
+ * How many tasks are queued at once. A turn of the event loop costs more than most events of a
+ * simulation, so this many events share one turn.
  */
 const tasksPerTurn = 64
 

@@ -116,7 +116,10 @@ export class SimulatedNetwork {
   readonly #gossipLosses: Prng
   readonly #cutByThemselves = new Set<PeerId>()
   readonly #faults = new LinkFaults()
-  /** The peers' links. By default only {@link NetworkQuality} limits them. */
+  /**
+   * The bandwidth and latency of each peer's connection to the network. By default only
+   * {@link NetworkQuality} limits them.
+   */
   readonly lines: Uplinks = new Uplinks()
   /** The links with a dial scheduled. A *link* is a pair of peers, in one direction. */
   readonly #dialling = new Set<string>()
@@ -266,7 +269,10 @@ export class SimulatedNetwork {
     this.#dialAll()
   }
 
-  /** A peer's own cut. Unlike {@link isolate} it is idempotent, as on a real network. */
+  /**
+   * A peer takes itself offline or online, as by `cutNetwork`. Unlike {@link isolate} it is
+   * idempotent, as on a real network.
+   */
   cutItself(peer: PeerId, isCut: boolean): void {
     if (isCut === this.#cutByThemselves.has(peer)) return
     if (this.#cutByThemselves.delete(peer)) return this.reconnect(peer)
@@ -274,7 +280,7 @@ export class SimulatedNetwork {
     this.isolate(peer)
   }
 
-  /** Ends all cuts and clogs. */
+  /** Ends all cuts, and holds no further messages back (see {@link clog}). */
   heal(): void {
     this.#faults.heal()
     this.#dialAll()

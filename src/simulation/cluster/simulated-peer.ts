@@ -59,7 +59,7 @@ export class SimulatedPeer implements RunHost {
     return this.#run !== undefined
   }
 
-  /** From a start to the next stop or crash. */
+  /** The present *run*, which lasts from a start to the next stop or crash. */
   get run(): PeerRun | undefined {
     return this.#run
   }

@@ -1,4 +1,9 @@
-/** The names of the faults of a ring, and what the code that injects one works with. */
+/**
+ * The names of the faults that a simulation injects into a ring, and the types and helpers that
+ * inject them. Most names say what happens. `clog` holds a link's messages back for a while. In
+ * `leave-deserted`, a leaving peer is cut off and evicts all others. In `vanish`, a tab goes for
+ * good without a word.
+ */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -78,9 +83,10 @@ export const damagingKinds: readonly FaultKind[] = [
 ]
 
 /**
- * Effects that must occur at least once over many seeds: a member declared gone while it was
- * absent, a peer of another configuration refused, a deleted key forgotten, a copy discarded that
- * others had forgotten meanwhile, short-lived peers that wrote one key.
+ * Effects that must occur at least once over many seeds, in this order. An absent member is
+ * evicted. A peer of another configuration is refused. A tombstone is reaped. A returning peer
+ * discards a copy that the others have deleted and reaped meanwhile. Short-lived peers write one
+ * key.
  */
 export const consequences = ['evicted', 'refused', 'reaped', 'discarded', 'visitors'] as const
 

@@ -212,8 +212,8 @@ export class Faults<Kind extends string = FaultKind> {
  * Evicts departed peers as an operator would, in the two cases that the cluster cannot resolve:
  *
  * - No member has heard of the departure, so a joining or lone peer waits for the leaver for ever.
- * - The leaver had lost its disk or rolled it back. A record from before that may then outrank its
- *   `left` record, so it looks up but unreachable.
+ * - The leaver had lost its disk or rolled it back. Its member record from before that may then
+ *   outrank its `left` record, so the others take it for a member that is up, but unreachable.
  */
 function evictDeparted(cluster: Cluster, withLostRecord: PeerId | undefined): void {
   for (const peer of cluster.running()) {

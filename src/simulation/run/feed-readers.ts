@@ -4,8 +4,9 @@
  * and some stay away for longer than a grace period. Whatever happens, each must end with what the
  * owners hold.
  *
- * One follows the list of the clients. The others follow a quieter list, in which items come and
- * go: only there can the list's Merkle hash return to an earlier value.
+ * One back end follows the list that the simulated clients write, if there is one. The others
+ * follow a *quiet list*, in which items come and go. Only there can the list's Merkle hash, by
+ * which a cursor names its state, return to an earlier value.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'

@@ -47,7 +47,8 @@ export function drawForgetting(random: Prng): Forgetting {
 }
 
 /**
- * Extra loss of reap orders, per thousand. At a high rate, one owner reaps long before the next.
+ * Draws how many in a thousand of the messages are lost by which one owner orders the others to
+ * reap a tombstone. At a high rate, one owner reaps long before the next.
  */
 export function drawOrderLoss(random: Prng, forgetting: Forgetting): number {
   return forgetting === 'never' || random.below(2) === 0 ? 0 : random.below(700)

@@ -51,7 +51,8 @@ export function isWithheld(
   if (healing === 'everything') return false
   // Read repairs use the request lane.
   if (message.type === 'handoff') return lane === 'request' && healing !== 'reads'
-  // Comparisons of co-owners begin at the root, those after a change of the ring at partitions.
+  // Only anti-entropy is dropped, whose Merkle comparisons begin at the root. The comparisons after
+  // a change of the ring begin at partitions, and pass.
   return (
     message.type === 'compare' &&
     message.prefixes.some(({ depth }) => depth === 0) &&

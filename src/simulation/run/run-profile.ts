@@ -67,7 +67,7 @@ export interface RunProfile {
   readonly evictAfterMs: number
   /** Short in some runs: then deletes must be reaped (`forgetting.ts`). */
   readonly tombstoneGraceMs: number
-  /** Reap orders dropped on purpose, per thousand. */
+  /** Of a thousand messages that order an owner to reap a tombstone, how many are dropped. */
   readonly orderLossPerMille: number
   /** Members that a peer keeps connections to; `undefined` for all. */
   readonly neighboursMax: number | undefined
@@ -293,7 +293,10 @@ function drawRunKind(
   }
 }
 
-/** Damage needs a second disk to repair it from, so then no peer is left alone either. */
+/**
+ * A damaged disk is repaired from a second copy. So a run with one peer or one replica has no
+ * faults that destroy data. A run that has them lacks `leave-deserted`, which leaves a peer alone.
+ */
 function usableKinds(
   kinds: readonly FaultKind[],
   replicas: number,
@@ -341,8 +344,9 @@ function drawNeighbours(random: Prng, peers: number): number | undefined {
 }
 
 /**
- * In a third of the runs a record is large with two or three siblings. Real sizes would show the
- * same, a thousand times slower.
+ * In a third of the runs, the parts in which a large record travels are made tiny, so that two or
+ * three siblings already need several parts. Real sizes would show the same, a thousand times
+ * slower.
  */
 function drawPartBytes(random: Prng): number | undefined {
   return random.below(3) === 0 ? 100 + random.below(400) : undefined

@@ -286,9 +286,10 @@ export class SharedSet {
    * True for an item that a watch may drop because of a wrong clock. A watch believes an owner that
    * lacks an item, if the item seems old.
    *
-   * It dates what it loads from its peer's replica by the coordinator's clock, which may be wrong.
-   * It dates what an owner sends by its own clock, which may have jumped since it showed the item
-   * with a skew of `shownSkewMs`.
+   * A young item can seem old in two ways. If the watch has loaded the item from its peer's
+   * replica, it goes by the coordinator's timestamp, which may be wrong. If an owner has sent the
+   * item, it goes by its own peer's clock, which may have jumped since. `shownSkewMs` is that
+   * clock's error when the watch first showed the item.
    */
   #isMisdatedAndLacking(peer: PeerId, shown: string, shownSkewMs: number | undefined): boolean {
     const cluster = this.#cluster

@@ -4,8 +4,9 @@
  * asks it for each key that it has shown.
  *
  * The check applies only without disk faults, and only between two starts of a peer: a key that was
- * shown just before a crash need not be on disk. That period is a *run*, and is identified by the
- * peer's `ringPeer` object. A peer whose disk is unmounted begins a new run, although its process goes on.
+ * shown just before a crash need not be on disk. That period is the peer's *run*, and is identified
+ * by its `ringPeer` object. A peer whose disk is unmounted begins a new run, although its process
+ * goes on.
  *
  * One failure is excused. Ben deletes a key, and Ada's peer *hands over* the tombstone to new owners.
  * It keeps no cached copy of a delete, so it need not know that key any more.
@@ -46,8 +47,8 @@ export class ShownChecks {
   }
 
   /**
-   * True for a run in which this check applies. One with large records is left out, because a large
-   * copy that the replica dropped is unavailable until it is read back from its new owners.
+   * True for a simulation in which this check applies. One with large records is left out, because
+   * a large copy that the replica dropped is unavailable until it is read back from its new owners.
    */
   static isFor({ kinds, partBytesMax }: Pick<RunProfile, 'kinds' | 'partBytesMax'>): boolean {
     return partBytesMax === undefined && !kinds.some(kind => cacheLosingKinds.includes(kind))

@@ -17,7 +17,10 @@ export interface SimulationTotals {
   readonly outcomes: Readonly<Record<string, number>>
 }
 
-/** Begins the outcome that counts how often a check has let a case of two faults pass. */
+/**
+ * The prefix of the names in `outcomes` that count *excuses*: known anomalies, which take two
+ * faults together, and which a check tolerates.
+ */
 export const excusedPrefix = 'excused: '
 
 export const noTotals: SimulationTotals = {

@@ -24,8 +24,8 @@ export interface Checkpoint {
   /** What was restored. It is set from a restore until the server has taken the stream over. */
   readonly origin?: Origin
   /**
-   * Where the streams ended when the operator chose an earlier point. She has agreed to give up
-   * those segments, but no later ones.
+   * Where the streams ended when the operator chose to restore an earlier point. She has agreed to
+   * give up those segments, but no later ones.
    */
   readonly replaces?: StreamEnds | undefined
   /** True after a run without the backup, whose commits are in no segment. */

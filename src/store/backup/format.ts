@@ -15,8 +15,10 @@ export type Row = readonly [key: string, value: Uint8Array]
 export const deleted: Uint8Array = new Uint8Array(0)
 
 /**
- * How the keys of a stream's rows begin. The peer's own state is not among them, so no restore reuses
- * an identity or a counter. The rows of files are in no storage.
+ * How the keys of a stream's rows begin. The peer's own state is not among them, so no restore
+ * reuses an identity or a counter. A `grave` is what remains of a garbage-collected tombstone, and
+ * a `value` is a large value of a record. A `file` row names a backed-up file, and exists only in
+ * the stream.
  */
 export const rowKinds = {
   file: '/',
@@ -38,7 +40,8 @@ export interface SegmentHead {
   /** How long the holder may be silent before another server takes the stream over. */
   readonly takeoverMs: number
   /**
-   * The holder's storage has this number in its checkpoint, so a storage with a lower one is older.
+   * The segment number that the holder has recorded on its own disk, as its *checkpoint*. A storage
+   * with a lower number is an older copy of the holder's folder.
    */
   readonly noted: number
   /** True once the stream has had a snapshot. */

@@ -202,7 +202,8 @@ async function fence(
 ): Promise<Tip | undefined> {
   const first = await append(candidate, end, mark)
   if (first === undefined || !candidate.sealed.ignoresConditions) return first
-  // A restore would take a second `resumed` for the sign of a crash between the two segments.
+  // The mark `resumed` says that commits before its segment may be missing. It is not repeated, or
+  // a restore would conclude that the server had crashed between these two segments.
   return append(candidate, first, mark === 'resumed' ? undefined : mark)
 }
 

@@ -106,9 +106,9 @@ export class Maintenance {
 
   /** Call for each segment that the bucket has taken. */
   sent({ last, head }: Tip, segment: Uint8Array, rowBytes: number): void {
-    // The clock has gone back. A point-in-time restore stops at the first segment that is later
-    // than its time, so it would miss the segments after one that was dated ahead. A snapshot is
-    // needed.
+    // The clock has gone back, so a new snapshot is needed. A point-in-time restore stops at the
+    // first segment that is later than its time. If a segment is wrongly dated 15:00, and the next
+    // is dated 12:00, a restore to 13:00 would stop before both.
     if (head.atMs < this.#lastSegmentAtMs)
       this.noticeGap(this.#dependencies.candidate.clock.monotonicMs())
     this.#lastSegmentAtMs = head.atMs

@@ -30,7 +30,9 @@ export async function damageIn(
 ): Promise<StoreError | undefined> {
   for (const listed of others.filter(stream => !looksWhole(stream))) {
     const head = await sealed.lastHead(listed)
-    // A stream that this server has taken over is about to be retired.
+    // Three kinds of stream are not reported: a *retired* one, which no restore of the present
+    // needs, one that has never had a snapshot, and one that this server has taken over, and is
+    // about to retire.
     if (head?.mark === 'retired' || head?.hasBase === false || head?.holder === self.holder)
       continue
     // A listing can miss the segments that are merged while it runs.

@@ -84,8 +84,9 @@ function oldestNeeded(
   let [oldest] = snapshots
   for (const snapshot of snapshots) {
     if (snapshot.storedAtMs <= bucketMs && snapshot.atMs <= machineMs) oldest = snapshot
-    // What follows a recent snapshot is recent too, whatever its date. A date in the future proves
-    // nothing.
+    // The search ends at a snapshot that was stored within the retention. All later ones are recent
+    // too, even if a wrong clock has made them look old. A snapshot that is dated in the future has
+    // a wrong date itself, so it does not end the search.
     else if (snapshot.storedAtMs > bucketMs && snapshot.storedAtMs <= bucketNowMs) break
   }
   return oldest

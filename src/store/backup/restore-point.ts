@@ -82,7 +82,10 @@ export class RestorePoint {
     this.origin = options.atMs === undefined ? this.ends : 'chosen'
   }
 
-  /** For `markRestored`, once the blocks have been read. Devices check their work since that time. */
+  /**
+   * What `markRestored` records, once the blocks have been read. Writes after `backupAtMs` may be
+   * lost, so devices check what they have written since then.
+   */
   get mark(): RestoredBackup {
     const times = this.#replays.flatMap(({ reached, gapAtMs }) => [reached?.atMs ?? 0, gapAtMs])
     const isWhole = this.#replays.every(({ gapAtMs }) => gapAtMs === Infinity)

@@ -155,9 +155,10 @@ export class SealedBucket {
   }
 
   /**
-   * Emulates a conditional write, for a bucket that lacks them. A machine can be frozen between the
-   * first read and its write. It then overwrites the first of the two empty segments with which its
-   * successor has fenced it (`lease.ts`), and finds the second.
+   * Emulates a conditional write, for a bucket that lacks them. Ada's server finds the name free,
+   * and is frozen before it writes. Ben's server takes over meanwhile, and writes two empty
+   * segments (`lease.ts`). Ada's wakes up, and overwrites the first of them. Her last read finds
+   * the second, so she learns that she has lost the stream.
    */
   async #createBetweenReads(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
     const name = segmentName(stream, number)

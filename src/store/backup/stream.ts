@@ -161,8 +161,8 @@ export class BackupStream {
     const lingerMs = priority === 'background' ? streamTimesDefault.delayMs : 0
     const sent = this.problems.has('segments') ? undefined : this.#sender?.flush(lingerMs)
     if (sent !== undefined) await this.#awaitOrReportOutage(sent, lingerMs)
-    // The server that has taken over lacks this work, so the caller must never continue, as in a
-    // crash.
+    // If another server has taken the lease, it lacks these commits. The caller must not act as if
+    // they were safe, so this never resolves, as if the process had crashed.
     if (this.#isFenced) await new Promise(() => {})
   }
 
@@ -401,7 +401,8 @@ export class BackupStream {
   #endOutage(sender: Sender, maintenance: Maintenance): void {
     const { problems } = this
     if (problems.has('segments')) maintenance.bucketIsBack()
-    // The work of an outage has not waited for the bucket, and is only in the next segment.
+    // During the outage, callers have gone on without waiting for the bucket. Their commits are
+    // only in the next segment, so the backup counts as behind until that is sent.
     if (problems.has('segments') && sender.flush() !== undefined)
       problems.failed('lag', 'It is catching up.')
     else problems.succeeded('lag')

@@ -10,8 +10,8 @@
 
 const burstMax = 20
 /**
- * The large token bucket holds an hour's requests. That covers a full inbox whose actions each take
- * an invoice number.
+ * The large token bucket holds an hour's requests. That covers all the actions that one device can
+ * have waiting, even if each takes an invoice number, and so waits for an upload of its own.
  */
 const backlogBurstMax = 3600
 

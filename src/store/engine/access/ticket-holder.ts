@@ -170,7 +170,8 @@ export class TicketHolder {
       ? this.#ask(this.#preferredTab).then(() => undefined)
       : this.#fetch()
     const failure = await atMost(this.#platform.clock, waitMs, fetching)
-    // A ticket text cannot get better, and a server cannot start without knowing its role.
+    // Two failures end the start. A wrong ticket that was given as a text stays wrong at each
+    // retry. And a server without any ticket does not know its role.
     const isFatal =
       typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable
     if (isFatal) {

@@ -54,8 +54,9 @@ function problemOf(bare: string | undefined, ticket: Uint8Array | undefined): st
 }
 
 /**
- * Tickets have no number for their format. A later one begins with its role as this one does, and
- * has a field that is unknown here.
+ * True for a ticket of a later release. Tickets have no number for their format, so such a ticket
+ * is recognised by its fields: it begins with the role, as every ticket does, and has a field that
+ * is unknown here.
  */
 function hasLaterField(ticket: Uint8Array): boolean {
   try {

@@ -34,7 +34,7 @@ export function links(
   const others = ringPeer.view
     .all()
     .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
-  // A relay that is no member leads to peers that have no address.
+  // Through a relay (the option `relays`), a member can be reached without an address of its own.
   const needsAddress = (network.relays?.().length ?? 0) === 0
   const failures = joinFailures(join, network)
   const joinFailure = failures.find(({ reason }) => !addressReasons.has(reason)) ?? failures[0]

@@ -36,7 +36,7 @@ export interface Unsent {
   onTop(key: Uint8Array, stored: StoredRecord): StoredRecord
 }
 
-/** The part of a status that a single run does not know. */
+/** The fields of a status that outlast a *run*, which is one start of the peer's engine. */
 interface LifecycleStatus extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
   readonly phase: 'running' | 'storage-lost' | 'stopped'
 }
@@ -149,7 +149,7 @@ export async function* keysOf(
   const copies = ofReplica?.(run, listing, others) ?? others.map(key => [key, emptyRecord] as const)
   for await (const [key, stored] of copies) {
     const record = unsent.onTop(key, stored)
-    // A write may have been sent since the listing began.
+    // The key was listed only for an unsent write, which has left the outbox since then.
     if (record === emptyRecord) continue
     yield keyInfo(run, key, record)
     if (--left === 0) return

@@ -1,6 +1,8 @@
 /**
- * Computes the index rows for one *replica row*, the stored record of a key: its row in the key
- * index, and its rows in the tombstone index. `stored-index.ts` rebuilds the indexes with this.
+ * Computes the rows that two indexes on the disk have for one *replica row*, the stored record of a
+ * key. The *key index* has the hash of each key's record, for the Merkle tree. The *tombstone
+ * index* lists the deleted keys, for their garbage collection. `stored-index.ts` rebuilds the
+ * indexes with this.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { StorageOperation, StorageRow } from '../../../dynamo/ports/storage.ts'

@@ -98,6 +98,7 @@ export interface StorageState {
   readonly isNew: boolean
   /** 32 secret bytes of the peer's key. */
   readonly seed: Uint8Array
+  /** The peer ids that this storage had before its present one. */
   readonly formerIds: readonly string[]
   readonly replica: ReplicaId
   readonly view: MembershipView
@@ -106,19 +107,25 @@ export interface StorageState {
   /** The digest of the last ring for which no transfer was left, or empty. */
   readonly settledRing: string
   readonly contactRow: Uint8Array | undefined
+  /** The partitions that this peer has not received. */
   readonly unreceivedRow: Uint8Array | undefined
+  /** A full replica's dirty bits, for writes that no other member has yet. */
   readonly unsharedRow: Uint8Array | undefined
+  /** When a full replica last synced, and whether its first download is unfinished. */
   readonly firstSyncRows: FirstSyncRows
   readonly hintRows: readonly StorageRow[]
   readonly revocationRows: readonly StorageRow[]
+  /** *Cutoffs* are an operator's orders that end a client's tickets up to some time. */
   readonly cutoffRows: readonly StorageRow[]
-  /** The minting id that the last run saved for this one. */
+  /** The id under which to mint dots, if the last run has saved one for this run. */
   readonly mintingId: Uint8Array | undefined
   /** Storage keys of rows that were found damaged and left out. */
   readonly damagedRows: readonly Uint8Array[]
+  /** The stored Merkle hashes of the partitions. */
   readonly hashes: StoredHashes
   /** False if no value with an expiry was ever stored here. */
   readonly hasExpiries: boolean
+  /** True while the data moves to a new invite link. The peer then takes no writes. */
   readonly isFrozen: boolean
   /** The rows of key pair and cluster. */
   readonly fixedRows: readonly StorageOperation[]
@@ -443,7 +450,7 @@ function newBookkeeping(
 /**
  * First epoch of a new storage, in the lower half of the epoch range. After a long absence a peer
  * recognises its own latest writes by epoch, whatever id they were minted under. So different
- * storages must use different epochs.
+ * storages must use different epochs, or Ada's peer could take Ben's write for its own.
  */
 function initialEpoch(replica: ReplicaId): number {
   return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1

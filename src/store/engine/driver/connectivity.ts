@@ -322,7 +322,8 @@ export class Connectivity {
     const persistent = joinRefusalOf(options, peer, refusal)
     if (persistent === undefined) return false
     this.#refusal = persistent
-    // The user's rights have changed since her ticket was issued. A start waits for the next one.
+    // The user's rights have changed since her ticket was issued, so that ticket was ended. The
+    // `ticket` function can fetch another, so this refusal does not fail a start.
     const isRenewing =
       refusal.message === refusalMessages.cutOff && typeof options.ticket === 'function'
     if (!isRenewing) this.#refusing.add(peer)

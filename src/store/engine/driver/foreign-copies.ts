@@ -59,9 +59,10 @@ export async function mergeAll(
 }
 
 /**
- * Makes a replica of a cached copy that the owners lack, unless their graves show that it was
- * deleted. Resolves to the copy, with the tombstones of those graves. If there is no space for the
- * replica, the next read tries again.
+ * Restores a record that the owners lack from this peer's cache. It is stored in the replica, and
+ * handed off to the owners, unless their graves show that it was deleted. Resolves to the copy,
+ * with the tombstones of those graves. If there is no space for the replica, the next read tries
+ * again.
  */
 export async function restoreCopy(
   { calls, driver, ringPeer: { member } }: Pick<Run, 'calls' | 'driver' | 'ringPeer'>,

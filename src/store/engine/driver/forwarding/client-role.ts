@@ -1,6 +1,7 @@
 /**
- * A client's side of forwarding (`forwarding-network.ts`): it chooses one server as its gateway,
- * and reaches the other members through it.
+ * A client's side of forwarding (`forwarding-network.ts`): it connects to one server, its
+ * *gateway*, and reaches the other members through it. `GatewayChoice` picks that server, and
+ * `GatewayTrial` compares a slow one with another. `direct` has the peers with a real connection.
  */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'

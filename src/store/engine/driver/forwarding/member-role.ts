@@ -1,6 +1,7 @@
 /**
- * A member's side of forwarding (`forwarding-network.ts`): it is the gateway of its own clients,
- * and serves the clients of other gateways.
+ * A member's side of forwarding (`forwarding-network.ts`): each client is connected to one server,
+ * its *gateway*, which passes its messages on in *envelopes*. A member is the gateway of its own
+ * clients, and serves the clients of other gateways.
  */
 import { ForwardedClients } from './forwarded-clients.ts'
 import { Gateway } from './gateway.ts'

@@ -68,11 +68,11 @@ import type { CausalContext } from '../../../../../dynamo/core/versions/causal-c
 const dropped: readonly Uint8Array[] = [
   firstFormatSpareKey('seed'),
   firstFormatSpareKey('cluster'),
-  // The first format did not count the dots of a copy, so the next run must mint under an id of its
-  // own.
+  // This is the id under which the peer assigns (*mints*) dots to writes. The first format did not
+  // count the dots of a copy, so the next run must take a new id.
   mintingIdKey,
-  // The new key of an entry lies in another partition. Without this row the next run hands on what
-  // it does not own.
+  // The new key of an entry lies in another partition. This row says that the peer has no copies
+  // left to move. Once it is deleted, the next run hands on what it does not own.
   settledRingKey,
   // These measured an absence by the wall clock. Read as cluster time they could make the peer
   // discard copies that nobody else has.
@@ -250,8 +250,8 @@ export function entryKeyOf(plainKey: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * The context for the copy of an entry under its new key. Its stamps are 0, which no write gives,
- * so any replica can tell such a copy.
+ * The context for the copy of an entry under its new key. Each actor in its vector clock gets the
+ * `stamp` 0, which no write gives, so any replica can tell such a copy.
  */
 export function asCopiedEntry({ vector, loose }: CausalContext): CausalContext {
   return {

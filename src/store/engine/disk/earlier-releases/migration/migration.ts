@@ -53,8 +53,8 @@ const decidedKey = metaKey('draft-is-complete')
 const clusterKey = metaKey('cluster')
 const spareClusterKey = spareKey('cluster')
 /**
- * Every release reads its cluster before it writes, and prints the name when it is not the one that
- * it expects.
+ * A notice that stands in for the cluster's name during a migration. Every release reads that name
+ * before it writes. An earlier release thus refuses the storage, and prints this text as the name.
  */
 const closedToEarlierReleases = utf8(
   JSON.stringify(['(none: a newer dynamesh has to finish its migration)', 0, 0])
@@ -84,8 +84,8 @@ export async function migrate(
       await new Migration(storage, from, options).run()
     await ensureIndexed(storage, async () => derivedRowsOf)
   }
-  // The rows were within the limit when they were acknowledged, so it must not keep them from
-  // opening.
+  // The draft needs extra space, so the storage's size limit is lifted. The rows were within that
+  // limit when they were acknowledged, and it must not keep the storage from opening.
   await (storage.withoutLimit?.(work) ?? work())
   await reclaim(storage)
   options.logger?.warn('the storage was migrated', { format: storedFormat })
