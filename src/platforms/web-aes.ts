@@ -1,4 +1,7 @@
-/** AES-GCM by WebCrypto. A first visit uses it without the rest of `mailbox-cipher.ts`. */
+/**
+ * AES-GCM by WebCrypto. It is apart from `mailbox-cipher.ts`, so that a page can decrypt a mailbox
+ * on its first visit, before the peer's code has loaded.
+ */
 import type { MailboxCipher } from '../store/mailbox/format/cipher.ts'
 
 export const unshared = (bytes: Uint8Array): Uint8Array<ArrayBuffer> =>

@@ -32,7 +32,10 @@ export interface Statement {
   readonly needed: readonly string[]
   /** The ids of the group's earlier mailboxes, from whose albums the relay takes what it lacks. */
   readonly from: readonly string[]
-  /** True if the group's link was replaced. The relay then deletes all files after the grace. */
+  /**
+   * True if the group's link was replaced. The relay then deletes all files, after its grace period
+   * (`graceDays`).
+   */
   readonly isErased?: true
 }
 
@@ -42,7 +45,7 @@ export interface AlbumState {
   readonly version: string
   /** `digestOfNames` of the stored files that are not *marked* for deletion as no longer needed. */
   readonly digest: string
-  /** True if the grace of a marked file has ended, so that a statement would delete it. */
+  /** True if a file has been marked for `graceDays`, so that a statement would delete it. */
   readonly isDue: boolean
   readonly fileBytesMax: number
   readonly graceDays: number

@@ -58,9 +58,10 @@ export interface ListingChange {
 }
 
 /**
- * A `head` is the name of the newest segment, or `''` for an empty mailbox. With `confirmsHead`, the
- * relay promises that each pong comes after a frame with the head that the mailbox had when the ping
- * arrived, or with a later head. Members rely on that, so they close a socket whose `hello` makes no
+ * A `head` is the name of the newest segment, or `''` for an empty mailbox. With `confirmsHead`,
+ * the relay promises that each pong comes after a frame with the head that the mailbox had when the
+ * ping arrived, or with a later head. So if Ada appends before Ben's ping arrives, Ben learns of
+ * that before he gets his pong. Members rely on that, so they close a socket whose `hello` makes no
  * such promise, and go on by HTTP.
  */
 export type RelayEvent =

@@ -47,7 +47,7 @@ export interface SaverEvents {
   isOffline(): boolean
   /** The context of an item that the log shows with this write alone. */
   contextOf(key: Uint8Array, requestId: string): Context | undefined
-  /** A put has ended, well or not. */
+  /** A put has ended. `error` is `undefined` if it has succeeded. */
   ended(error: unknown): void
 }
 
@@ -170,8 +170,9 @@ export class Saver {
     const { peer, key, failures } = this.#dependencies
     put.context = result.context
     put.storedAs = result.requestId
-    // This value has all edits of the item's earlier values. So the refused writes of those are
-    // discarded, and the user sees at most one refused write for the item.
+    // This value has all edits of the item's earlier values. So if the server has refused one of
+    // those, that write is discarded from `peer.refused()`, and the user sees at most one refused
+    // write for the item.
     const isLogItem = !equalBytes(put.key, key)
     for (const write of peer.refused().snapshot()) {
       const isEarlier = write.error.details['requestId'] !== result.requestId

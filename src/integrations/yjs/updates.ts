@@ -49,8 +49,9 @@ export function spansOf(value: Uint8Array): readonly Span[] {
     if (last?.client === client && last.to === clock) last.to += struct.length
     else spans.push({ client, from: clock, to: clock + struct.length })
   }
-  // Yjs ignores whatever follows an update. So it takes many foreign values for an empty one, among
-  // them those of its own second format. A value is an update only if its last byte is needed.
+  // Yjs ignores whatever follows an update. It therefore mistakes many foreign values for an empty
+  // update, among them those of its own second format. So the value is decoded again without its
+  // last byte. A whole update then fails, and a value with trailing bytes does not.
   try {
     decodeUpdate(value.subarray(0, -1))
   } catch {
@@ -83,8 +84,8 @@ export function merged(updates: readonly Uint8Array[]): Uint8Array {
 
 /**
  * The same update, in which letters that were typed in a row are one insertion. A merge keeps them
- * apart, at about 17 bytes each. A `Doc` joins them in this way too, but cannot give its latest
- * edits without all that it has ever deleted.
+ * apart, at about 17 bytes each. A `Doc` joins them in this way too, but is no help here: each
+ * update that it encodes also lists all that it has ever deleted.
  */
 export function joined(update: Uint8Array): Uint8Array {
   const runs: ReturnType<typeof decodeUpdate>['structs'] = []

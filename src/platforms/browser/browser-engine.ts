@@ -132,9 +132,10 @@ export function prepareToLead(
     otherTabs: otherTabs(loadMember, options, 2)
   }
   return term => {
-    // The dial normally begins while the database opens. It waits in a takeover, because the app
-    // may have cut the network. It also waits on a first visit, which stores the rows that it shows
-    // before it meets another peer.
+    // The dial normally begins while the database opens. It waits if this tab takes over from
+    // another leader, because the app may have cut the network. It also waits on a *first visit*,
+    // where a page without a database already shows rows from the group's mailbox. Those rows are
+    // stored before the peer meets another.
     const dialsAtOnce = !term.isTakeover && term.handover?.shownNames === undefined
     const earlyDial = dialsAtOnce && navigator.onLine ? dialEarly(checked, clock) : undefined
     const { network } = engineParts(platform, loadMember, earlyDial)

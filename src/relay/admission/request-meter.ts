@@ -77,7 +77,10 @@ export class RequestMeter<Reason extends string> {
     this.traffic.add(direction, bytes)
   }
 
-  /** Counts a refusal and returns its reason. If the relay is at fault, the operator is told. */
+  /**
+   * Counts a refusal and returns its reason. The operator is told if the relay is at fault: the
+   * refusal has a cause, or a newer relay process has taken over the storage (`'superseded'`).
+   */
   countRefusal(refusal: StoreError): Reason {
     const reason = refusal.details['reason'] as Reason
     const isRelayAtFault = refusal.cause !== undefined || reason === 'superseded'

@@ -316,9 +316,9 @@ export class Album implements Neighbour {
 }
 
 /**
- * Tells a member which of the needed files to upload. One statement borrows from only so many
- * homes, and the other loans are *deferred*. If this statement has borrowed something, the member
- * is told to send another, and not to upload the deferred files.
+ * Tells a member which of the needed files to upload. One statement borrows from only a limited
+ * number of albums, and the loans from further albums are *deferred*. If this statement has
+ * borrowed something, the member is told to send another, and not to upload the deferred files.
  */
 function answerTo(
   needed: readonly string[],

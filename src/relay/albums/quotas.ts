@@ -120,7 +120,8 @@ export interface Growth {
   /** The payer that stands for the writer's address. */
   readonly writer: string
   /**
-   * True for a statement. A group at a full relay needs statements to delete files or move them.
+   * True if the change may exceed the quotas by a small *reserve*, as a statement may. A group at a
+   * full relay needs statements to delete files or move them.
    */
   readonly usesReserve: boolean
 }

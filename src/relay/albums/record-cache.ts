@@ -1,6 +1,7 @@
 /**
- * An LRU cache of album records, limited by their number of entries. An evicted record is read from
- * the bucket again.
+ * An LRU cache of album *records*, each of which lists one group's files at a relay (`record.ts`).
+ * It is limited by the number of entries: files, uploads and borrowing albums. An evicted record is
+ * read from the bucket again.
  */
 import type { Base } from './record-format.ts'
 import type { AlbumRecord } from './record.ts'

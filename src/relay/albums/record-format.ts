@@ -1,7 +1,7 @@
 /**
- * Encodes an album's record as JSON. Adding a photo must not rewrite the entries of ten thousand
- * other photos. So most entries are in a snapshot, the *base*, and the *head* has only the entries
- * that differ from the base.
+ * Encodes an album's *record*, the list of one group's files at a relay (`record.ts`), as JSON.
+ * Adding a photo must not rewrite the entries of ten thousand other photos. So most entries are in
+ * a snapshot, the *base*, and the *head* has only the entries that differ from the base.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { assert } from '../../dynamo/core/errors.ts'
@@ -10,7 +10,10 @@ import type { AlbumRecord, FileEntry, UploadEntry } from './record.ts'
 const format = 1
 
 export interface Base {
-  /** The stamp of the base's object. It is `undefined` for the empty base, which has no object. */
+  /**
+   * The unique id of the base's object in the bucket. It is `undefined` for the empty base, which
+   * has no object.
+   */
   readonly stamp: string | undefined
   readonly files: AlbumRecord['files']
 }

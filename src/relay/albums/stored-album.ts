@@ -28,7 +28,10 @@ import { quotaRefusal } from './refusal.ts'
 const changesMax = 128
 const emptyAlbum: Loaded = { record: emptyRecord, base: emptyBase }
 
-/** Says who pays if a change makes the album grow, and whether the change may use the reserve. */
+/**
+ * Says who pays if a change makes the album grow, and whether the change may exceed the quotas by a
+ * small *reserve*, as a statement may.
+ */
 export type Payment = Pick<Growth, 'writer' | 'usesReserve'>
 
 export class StoredAlbum {
@@ -225,7 +228,8 @@ export class StoredAlbum {
         bucket.read(dataPath(this.#id, stamp, 'base'))
       )
     const loaded = this.#cache.get(this.#id) ?? (await read()) ?? (await read())
-    // What looks like damage may be a successor's commit.
+    // A newer relay process may have committed, and deleted this head. That is no damage, and
+    // `confirm` then rejects.
     if (loaded === undefined) await fence.confirm()
     this.#cache.set(this.#id, loaded ?? emptyAlbum)
     return loaded ?? emptyAlbum

@@ -1,4 +1,7 @@
-/** The Durable Object of one topic: a router for its peers. It stores nothing. */
+/**
+ * The Durable Object of one *topic*, the name under which the peers of a cluster meet at a relay.
+ * It introduces them to each other, and forwards their traffic. It stores nothing.
+ */
 import { ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { Router, type PeerHandler, type PeerSnapshot } from '../peers/router.ts'
 import type { HostSocket } from '../transport/socket.ts'

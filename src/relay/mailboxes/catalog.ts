@@ -66,7 +66,10 @@ export class Catalog {
     return { mailboxes: this.#labels.size, storedBytes: this.#quotas.storedBytes }
   }
 
-  /** Lists the bucket. Resolves to the highest epoch that has written a segment. */
+  /**
+   * Lists the bucket. Resolves to the highest *epoch*, the number of a process's claim, under which
+   * a segment was written.
+   */
   async load(): Promise<number> {
     let epoch = 0
     for await (const [id, labels] of scan(this.#bucket)) {

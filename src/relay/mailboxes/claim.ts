@@ -52,8 +52,9 @@ export class Claim {
       const claim = new Claim(bucket, Math.max(afterEpoch, ...earlier) + 1, runId)
       try {
         if (!(await claim.#create())) continue
-        // A listing is not atomic. If the predecessor's claim were deleted too, the predecessor
-        // might see neither its own claim nor this one.
+        // The earlier claims are deleted, except the latest, which is the predecessor's. A listing
+        // is not atomic, so otherwise the predecessor might see neither its own claim nor this one.
+        // It would then conclude that the bucket was emptied, and claim it anew.
         await bucket.delete(earlier.slice(0, -1).map(pathOf))
       } catch (error) {
         if (!isFullError(error)) throw error

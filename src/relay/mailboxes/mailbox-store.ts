@@ -16,7 +16,7 @@ import { refusal } from './refusal.ts'
 
 /**
  * Each check lists the bucket's claims, which S3 bills. The interval is half the time for which a
- * member relies on a check of her group's roster.
+ * member relies on a check of her group's *roster*, the mailbox that would announce a new link.
  */
 const claimCheckEveryMs = 15_000
 

@@ -31,7 +31,8 @@ export class RecentSegments {
   }
 
   add(id: string, name: string, header: SegmentHeader, segment: Uint8Array): void {
-    // An erase uses the reserve and keeps no segment. No earlier segment may be read after it.
+    // An append that erases the mailbox replaces all segments, and has `usesReserve`, which lets it
+    // exceed the quota. No earlier segment may be read after it.
     const mayBeErase = header.usesReserve && header.keptDigest === listingDigest([])
     if (mayBeErase) for (const key of this.#cached.keys()) if (key.startsWith(id)) this.#delete(key)
     if (segment.length > cacheLimits.segmentBytes || this.#cached.has(id + name)) return

@@ -38,7 +38,8 @@ import type { Writer, WriterQueues } from './writer-queues.ts'
 
 /**
  * The limit of a socket's unfinished tasks. A member has at most seven requests under way. The
- * other tasks are pushed frames that wait for a slow `admit`.
+ * other tasks are pushed frames that wait for a slow admission check, the operator's option
+ * `admit`.
  */
 const tasksMax = 64
 

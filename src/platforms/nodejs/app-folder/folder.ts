@@ -58,8 +58,9 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   if (mayHaveLostVolume && !startAnew) throw noStoreError(folder)
   const clusterKey = await keyOf(settings, found)
   const { authority } = clusterKey
-  // A deliberate start cannot be a lost volume in disguise: the operator has asked for it, has
-  // replaced the key, or has named other servers, which know the key.
+  // A first start on an empty folder looks just like a start after the volume was lost. A start is
+  // known to be deliberate if the operator has asked to start anew, has replaced the key, or has
+  // named other servers, which know the key.
   const isKeyReplaced = label !== undefined && label.authority !== authority
   const isDeliberateStart = startAnew || isKeyReplaced || joins
   // Unless this is set, the folder may stand in for a lost volume, so the server refuses devices

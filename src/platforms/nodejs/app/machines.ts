@@ -105,8 +105,9 @@ export async function checkReturningMachine(
 }
 
 /**
- * True for a store that has met no other machine, has written no backup, and has no user's data. As
- * the first to start, it would serve empty lists, and the machines with the data would be refused.
+ * True for a store that has met no other machine, has written no backup, and has no user's data.
+ * Such a store must not be the first to start. It would serve empty lists, and the machines with
+ * the data would then refuse to start, because they do not know it (`foreignError`).
  */
 async function isBlank(peer: Peer): Promise<boolean> {
   const { storage } = runOf(peer)

@@ -20,8 +20,8 @@ const handshakesMax = 8
  * so counting handshakes would react too late.
  *
  * The requests fill a leaky bucket, which holds `tabsMax` and drains one in each `drainMs`. A level
- * of `tabsMin` is a burst. While tabs wait, it takes `whileQueueing`, because their retry timers
- * are not exact.
+ * of `tabsMin` is a burst. While tabs that were told to wait are still to come back, a burst begins
+ * only at `whileQueueing`, because their retry timers are not exact.
  */
 const burst = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, drainMs: 20 } as const
 /**

@@ -59,7 +59,10 @@ const snapshotsPerBatch = 32
 const transfersAtOnce = 8
 /** A scan leaves half of the transfers free for the uploads that users wait for. */
 const scanTransfersAtOnce = transfersAtOnce / 2
-/** With the default times, the files are listed every five minutes for each page of their listing. */
+/**
+ * `verify` lists the bucket's chunks less often the more there are. With the default times, it does
+ * so every five minutes for one page of 1,000 chunks, and every ten minutes for two pages.
+ */
 const listing = { verificationsPerPage: 5, pageObjects: 1000 } as const
 const isUpload = (name: string): boolean => name.startsWith(uploadsPrefix)
 
@@ -295,7 +298,8 @@ export class AppFiles implements StreamFiles {
     const names = await this.#names('files')
     const changed: (readonly [name: string, fingerprint: string])[] = []
     const logs = new Set<string>()
-    // A database's logs are copied together with it, and its name sorts before theirs.
+    // SQLite's logs, such as `app.db-wal`, are copied together with their database, so they are
+    // skipped here. The database's name sorts before theirs.
     for (const name of [...names].sort()) {
       if (logs.has(name)) continue
       const fingerprint = await unlessMissing(fingerprintOf(join(this.#folder, name)))

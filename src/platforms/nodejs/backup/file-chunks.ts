@@ -135,7 +135,10 @@ export class FileChunks {
     return this.#stored.has(chunk) && !this.#unreadable.has(chunk)
   }
 
-  /** A clock that is behind must not make a chunk look as if it had been unused for long. */
+  /**
+   * The later of this machine's time and the bucket's last known time. A local clock that is behind
+   * must not make a chunk look as if it had been unused for long.
+   */
   get #nowMs(): number {
     return Math.max(Date.now(), this.#bucketNowMs)
   }

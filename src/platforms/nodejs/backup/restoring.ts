@@ -245,8 +245,9 @@ export async function importUnpacked(
     ends,
     mark
   } = JSON.parse(text ?? '{}') as Partial<Pick<RestorePoint, 'origin' | 'ends' | 'mark'>>
-  // The checkpoint lets this server replace the streams that it was restored from. A server without
-  // a backup setting, which only looks at the data, gets none.
+  // Each server writes its own log to the backup, its *stream*. The checkpoint lets this server's
+  // new stream replace those that it was restored from. A server without a backup setting, which
+  // only looks at the data, gets none.
   if (backup !== undefined) await writeCheckpoint(runOf(peer).storage, { origin, replaces: ends })
   if (text === undefined) return false
   await restoreBlocks(peer, readBackup(createReadStream(join(folder, appNames.restored))))

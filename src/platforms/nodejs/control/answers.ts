@@ -73,7 +73,8 @@ export function binary<Value>(
 }
 
 /**
- * A line of JSON for each item. The status waits for the first item, so an early error is reported.
+ * A line of JSON for each item. The HTTP status is sent only with the first item, so an error
+ * before that still gets an error status.
  */
 export function lines<Item>(
   { encode, decode }: JsonCodec<Item> = unchanged()
@@ -124,8 +125,8 @@ async function sendPages(all: AsyncIterable<ListPage<object>>, outgoing: Outgoin
 }
 
 /**
- * Wraps a format so that the status is sent at once. The command would take a long silence for a
- * peer that hangs.
+ * Wraps the format of a slow call, so that the HTTP status is sent at once. Otherwise the command
+ * would hear nothing for long, and conclude that the peer hangs.
  */
 export function slow<Sent, Received>({
   send,

@@ -16,10 +16,11 @@ export async function compact(storage: Storage, signal: AbortSignal): Promise<vo
     } while (after !== undefined)
   }
   await rewriteAll()
-  // One pass is not enough. It turns LevelDB's log into a table that has each value beside its
-  // delete, and LevelDB rewrites its lowest tables only to merge others in. So one more commit is
-  // made. It rewrites the row with the storage's byte count, so its table overlaps that one, and
-  // the second pass merges them.
+  // One pass is not enough. It turns LevelDB's log into a table file that still has each deleted
+  // value beside its delete, and LevelDB rewrites a table of its lowest level only to merge an
+  // overlapping one in. So one more commit is made, which deletes nothing. Like any commit, it
+  // rewrites the row with the storage's byte count. That row is in the first table too, so the two
+  // tables overlap, and the second pass merges them.
   await storage.write([{ type: 'delete', key: noRow }])
   await rewriteAll()
 }

@@ -101,8 +101,10 @@ export async function putMany(
 }
 
 /**
- * Backpressure: histories and hooks are slower than an import, whose changes would fill the app's
- * memory. The backlog includes jobs that are due later, so this waits only while it changes.
+ * Backpressure for an import. The app records each change in its history and runs its hooks more
+ * slowly than an import writes, so the waiting changes would fill its memory. The backlog also
+ * counts jobs that are due later, and may never get short. So the wait ends as soon as the backlog
+ * stops changing.
  */
 async function awaitBacklog(backlog: () => number): Promise<void> {
   for (let polls = 0, before = Infinity; polls < backpressure.pollsMax; polls++) {

@@ -83,7 +83,8 @@ export function ringTools(peer: Peer): RingTools & BulkHints {
           writesPerMinute: writes
         })),
         largest: largest.map(({ key, bytes }) => ({ key: keyText(key), bytes })),
-        // A key whose conflicts were merged may not be among the scanned leaders.
+        // A key whose conflicts were merged may not be among those with the most siblings, and then
+        // has no count. It has at least one sibling.
         conflicting: conflicting.map(({ key, siblings, conflicts }) => ({
           key: keyText(key),
           siblings: Math.max(siblings, 1),

@@ -113,8 +113,9 @@ export class AlbumObject {
   }
 
   /**
-   * A counter is enough as a fence, because Cloudflare runs only one instance of an object, and a
-   * write to SQLite never takes effect late.
+   * A *fence* gives each write an ascending stamp, and keeps an outdated process from writing. Here
+   * a counter is enough, because Cloudflare runs only one instance of an object, and a write to
+   * SQLite never takes effect late.
    */
   #fenceAfter(stamp: string): Fence {
     let writes = Number.parseInt(stamp, 16)

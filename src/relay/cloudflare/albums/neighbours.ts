@@ -1,6 +1,8 @@
 /**
- * The calls from one album's Durable Object to another album's object. The Worker forwards none of
- * these URLs, so no client can make such a call.
+ * The calls from one album's Durable Object to another album's object. An *album* holds a group's
+ * files. A group with a new link gets a new album, which borrows the files of the old one, its
+ * *neighbour*, and does not copy them. The Worker forwards none of these URLs, so no client can
+ * make such a call.
  */
 import { assert } from '../../../dynamo/core/errors.ts'
 import type { Inventory, Neighbour } from '../../albums/host.ts'

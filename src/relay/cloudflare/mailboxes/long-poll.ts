@@ -35,7 +35,10 @@ export async function longPoll(
   return response
 }
 
-/** Resolves to false if the socket is refused. Aborts `pollEnd` once the listing is not the known one. */
+/**
+ * Resolves to false if the socket is refused. Aborts `pollEnd` once the mailbox has changed, so
+ * that the digest of its segments' names is no longer `known`.
+ */
 function listen(socket: WorkerSocket, known: string, pollEnd: AbortController): Promise<boolean> {
   return new Promise(resolve => {
     socket.accept()

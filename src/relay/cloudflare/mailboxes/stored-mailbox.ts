@@ -1,7 +1,7 @@
 /**
  * The storage of one mailbox in its Durable Object, with its quotas and its expiry. Cloudflare runs
- * one instance of an object, and SQLite has transactions. So unlike a bucket, this needs no claim
- * and no recovery.
+ * one instance of an object, and SQLite has transactions. So unlike a bucket, this needs no fencing
+ * against a second process, and no recovery after a crash.
  *
  * The *ledger* is the one object that keeps the quotas of all mailboxes (`ledger-object.ts`). A
  * mailbox holds a *reservation* of bytes there, and asks the ledger only when it outgrows that
@@ -147,8 +147,8 @@ export class StoredMailbox implements SegmentStorage {
 
   #checkDailyLimit({ appendsOfDay }: MailboxRecord, { usesReserve }: SegmentHeader): void {
     const limit = this.#context.limits.mailboxDailyAppendsMax
-    // A part of the limit is held back for segments with `usesReserve`, so that a busy group can
-    // still erase its mailbox.
+    // A segment with `usesReserve`, which frees space, may exceed the limit by an eighth, so that a
+    // busy group can still erase its mailbox.
     if (appendsOfDay >= effectiveLimit(limit, usesReserve))
       throw httpRefusal(
         'busy',

@@ -1,6 +1,6 @@
 /**
- * Runs push in the Durable Object of a mailbox. The record is one row, which is deleted with the
- * mailbox.
+ * Runs Web Push in the Durable Object of a mailbox. The *record*, which lists the group's
+ * subscribed devices, is one row, which is deleted with the mailbox.
  */
 import { PushServer, type PushDependencies } from '../../push/push-server.ts'
 import type { ObjectStorage } from '../runtime/types.ts'

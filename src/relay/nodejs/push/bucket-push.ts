@@ -1,6 +1,6 @@
 /**
- * Push in a Node.js relay. The record of a mailbox is the object `push/ID` in the bucket of the
- * mailboxes.
+ * Web Push in a Node.js relay. A mailbox's *record* lists the subscribed devices of its group. It
+ * is the object `push/ID` in the bucket of the mailboxes.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { pushActions, pushStatuses } from '../../../relay-formats/push.ts'

@@ -1,7 +1,7 @@
 /**
- * A semaphore over the bytes of large uploads and downloads. When the relay's memory runs out,
- * `FairShares` drops a transfer, whose bytes have then travelled in vain. To make that rare, a
- * transfer first waits here for a permit.
+ * A semaphore over the bytes of large uploads and downloads. When the relay's memory runs out, its
+ * limiter `FairShares` drops a transfer, whose bytes have then travelled in vain. To make that
+ * rare, a transfer first waits here for a permit.
  *
  * A slow client soon loses its permit, and a transfer that has waited too long goes on without a
  * permit. So this semaphore only smooths the load, and `FairShares` is what limits the memory.

@@ -11,8 +11,8 @@ export interface Route {
   /** The first byte of the segment that is asked for. */
   readonly offset: number
   /**
-   * True if the request may get a segment that was just replaced. Only a request with `from` may,
-   * because other clients expect status 410.
+   * True if the request may get a segment that a later append has just replaced, and that the relay
+   * still has in memory. Only a request with `from` may, because other clients expect status 410.
    */
   readonly takesReplaced: boolean
   readonly knownDigest: string
