@@ -1,7 +1,7 @@
 /**
- * The IndexedDB database of a device's files, which all tabs share. An open transaction blocks the
- * transactions of other tabs, and an open connection blocks a sign-out. So a tab gives up both
- * before it is frozen.
+ * The IndexedDB database of a device's files, which all tabs share. Each file has a *row* of
+ * metadata and a *blob* of bytes. An open transaction blocks the transactions of other tabs, and an
+ * open connection blocks a sign-out. So a tab gives up both before it is frozen.
  */
 import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { deleteDatabase, withTimeout } from '../adapters/indexeddb/connection.ts'
@@ -20,7 +20,10 @@ interface Schema extends DBSchema {
 type Connection = IDBPDatabase<Schema>
 type Transaction<Mode extends IDBTransactionMode> = IDBPTransaction<Schema, ['rows', 'blobs'], Mode>
 
-/** This key among the blobs keeps other tabs from adding a file until the database is deleted. */
+/**
+ * The sign-out's marker. While this key is among the blobs, no tab can add a file. It lasts until
+ * the database is deleted.
+ */
 const clearedKey = 'cleared'
 
 export const databaseNameOf = (storage: string): string => `dynamesh-files:${storage}`

@@ -1,7 +1,8 @@
 /**
  * The `Device` of a browser (`device.ts`). It stores files in an IndexedDB database of their own,
  * so that they do not count against a peer's limits. Tabs tell each other of changes by a
- * `BroadcastChannel`.
+ * `BroadcastChannel`. Each file has a *row* of metadata, which says whether the file is *sent*
+ * (uploaded) and *kept* (pinned by the app for offline use).
  */
 import { freeingSpaceIfFull } from '../adapters/indexeddb/full-disk.ts'
 import { webOrigin } from '../adapters/system/web-origin.ts'
@@ -126,7 +127,8 @@ async function put({
   signal,
   onProgress
 }: Upload): ReturnType<Device['put']> {
-  // Chromium can hold on to the body of a request, and would then keep the stored file.
+  // Chromium can hold on to the body of a request. If that body were the stored blob, its file
+  // would stay on the disk after a delete. So a small body is copied into memory.
   const body = blob.size > partBytesMax ? blob : await inMemory(blob)
   return new Promise((resolve, reject) => {
     signal.throwIfAborted()

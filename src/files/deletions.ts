@@ -12,7 +12,7 @@ import type { LostGrants } from './lost-grants.ts'
 import { dropParts } from './spool.ts'
 
 const pathsMax = 4096
-/** A list that is rendered again and again asks for each file only this often. */
+/** The server is asked about one file at most this often, however often a page renders it. */
 const checkEveryMs = 5000
 
 export interface DeletionsDependencies {

@@ -18,8 +18,8 @@ export interface Row {
   /** When this device sent the file. A row that 0.3.0 has stored lacks this field. */
   readonly sentAt?: number | undefined
   /**
-   * True if `sentAt` may be far too late: the answer to an earlier upload was lost, so the remote
-   * may have had the file since then.
+   * True if the file may have reached the remote long before `sentAt`: the answer to an earlier
+   * upload was lost, and `sentAt` is only the time of the retry.
    */
   readonly isUndated?: boolean | undefined
   /** True if the app has pinned the file with `keep`, so the cache must not evict it. */
@@ -70,8 +70,8 @@ export const isUnsentCopyOf = (source: Pick<Row, 'path'>, row: Row): boolean =>
   !row.isSent && [...sourcesOf(row), ...(row.earlierSources ?? [])].includes(source.path)
 
 /**
- * A device repeats its work after a server's restore only for this long after it sent that work. No
- * backup that is restored should be older.
+ * A server that is restored from a backup loses the latest uploads, copies and deletes. A device
+ * repeats those that it has sent within this time, so a backup that is restored should be no older.
  */
 export const recentMs: number = 30 * 86_400_000
 

@@ -35,7 +35,10 @@ export function giveWayAtFullDisk(owner: string, storages: () => Promise<readonl
   fullDisk.retrying = retrying
 }
 
-/** The library's own limits, such as that of groups, have `ERR_QUOTA` too. No eviction helps there. */
+/**
+ * The library's own limits, such as that on the number of groups, throw `ERR_QUOTA` too, and no
+ * eviction helps there. So a `StoreError` counts only if its cause is a full disk.
+ */
 const isDiskFull = (error: unknown): boolean =>
   diskError(isStoreError(error) ? error.cause : error).code === 'ERR_QUOTA'
 

@@ -130,7 +130,8 @@ export class FileQueue {
 
   retry({ path }: { readonly path: string }): Promise<void> {
     return this.#dependencies.rows.change(path, row => {
-      // The source of the copy is deleted, and the user wants this device's bytes to be sent.
+      // A copy was refused because its source is deleted, but this device has the bytes. A retry
+      // drops `from`, which turns the copy into a plain upload.
       const isUpload = row.refusal?.code === 'ERR_NOT_FOUND' && row.kind === undefined
       return { ...row, refusal: undefined, ...(isUpload && { from: undefined }) }
     })

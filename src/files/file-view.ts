@@ -1,4 +1,9 @@
-/** A file as a live value, which tries again until the file is there. */
+/**
+ * Implements `files.live`: a value that a page subscribes to, with the file's bytes or the reason
+ * why they are missing. It calls `get` again, with backoff, while the file is not uploaded yet or
+ * the network is away. It also loads again when the file is deleted, and at a sign-out
+ * (`forgotten`).
+ */
 import type { StoreError } from '../dynamo/core/errors.ts'
 import { live, type Live } from '../store/support/live.ts'
 import type { Deletions } from './deletions.ts'

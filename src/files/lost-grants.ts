@@ -2,7 +2,9 @@
  * Evicts cached files after their access is revoked. Each file belongs to a *group*, such as one
  * board, and a *grant* lets a user read a group's files. A device drops the files of a group when
  * the app's file handler says that the user has lost that grant. A plain 403 does not say so: it
- * may come from a proxy, or be meant for another user who has logged in since.
+ * may come from a proxy, or be meant for another user who has logged in since. A *row* is the
+ * device's metadata of one file, and the *catalog* is the client that asks the handler about a
+ * file.
  */
 import { diskError, isDelete, type TabMessage, type Row } from './device.ts'
 import type { RowCache } from './row-cache.ts'
@@ -45,7 +47,8 @@ export class LostGrants {
     for (const row of ofGroup.filter(row => row.sentAt === undefined)) await this.#drop(row)
     for (const row of ofGroup.filter(row => row.sentAt !== undefined && isDroppable(row))) {
       const rowState = row.path === path ? state : await catalog.stateForUser(row.path, closed)
-      // After a restore, this device may have the only copy of what it has sent.
+      // A file that this device has uploaded is dropped only if the server still has it. If the
+      // server was restored from a backup, this device may have the only copy.
       if (rowState.isForbidden === true && rowState.isStored) await this.#drop(row)
     }
     return state
@@ -85,7 +88,10 @@ export class LostGrants {
   }
 }
 
-/** Ignores a 403, because another login may be refused one group and get an answer for the next. */
+/**
+ * Ignores a plain 403, so that the check goes on with the next group. If another user has logged
+ * in, the server may refuse her one group and answer for the next.
+ */
 function throwUnlessRefused(error: unknown): void {
   if (diskError(error).code !== 'ERR_FORBIDDEN') throw error
 }

@@ -1,6 +1,7 @@
 /**
- * Files in a folder that one process uses. Each has its bytes in `blobs/`, and its row in `rows/`.
- * The row is written last and deleted first, so every row has its bytes.
+ * The `Device` of Node.js (`device.ts`): it stores files in a folder that one process uses. Each
+ * file has its bytes in `blobs/`, and its metadata, which is called its *row*, in `rows/`. The row
+ * is written last and deleted first, so every row has its bytes.
  */
 import { createHash } from 'node:crypto'
 import { openAsBlob } from 'node:fs'

@@ -7,9 +7,10 @@
  * a delete. The reconciler then marks the row as unsent, and `sender.ts` sends it again.
  *
  * A restore loses the files that arrived last. So the search goes back from the newest sent file,
- * and ends at the first file that the remote still has. That is enough, because the search also
- * runs after each upload. A file whose answer was lost may have arrived long before the device
- * heard of it, so the search does not end at such a file (`Row.isUndated`).
+ * and ends at the first file that the remote still has. A file that is uploaded after the restore
+ * would end that search too early, so the search also runs after each upload, before the new file
+ * counts as sent. A file whose answer was lost may have arrived long before the device heard of it,
+ * so the search does not end at such a file (`Row.isUndated`).
  *
  * The *handler* is the app's server for files, and the *remote* is the device's client of it.
  */
@@ -84,8 +85,9 @@ export class Reconciler {
   }
 
   /**
-   * Checks every recent file. A sign-out deletes the device's copies, so it must not rely on the
-   * order in which a backup has copied the files.
+   * Checks every recent file, and does not stop at the first that the server has. This is for a
+   * sign-out, which deletes the device's copies, and so must not rely on the order in which a
+   * backup has copied the files.
    */
   async findAllLost(): Promise<void> {
     await this.#checkAll(await this.#recentlySent(), concurrentChecksMax)

@@ -1,7 +1,7 @@
 /**
- * The port for the place to which a device sends its files. An app's handler fills it
- * (`app/files/handler-remote.ts`), and so do a group's relays
- * (`groups/files/album-remote.ts`).
+ * The port for the *remote*, which is the place to which a device sends its files. It is
+ * implemented for an app's file server, the *handler* (`app/files/handler-remote.ts`), and for a
+ * group's relays (`groups/files/album-remote.ts`). A *row* is the device's metadata of one file.
  */
 import { assert } from '../dynamo/core/errors.ts'
 import type { Row } from './device.ts'

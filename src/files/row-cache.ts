@@ -1,8 +1,8 @@
 /**
  * A write-through cache of a device's *rows*, which are the metadata of its files (`device.ts`).
  * With it, a change need not read all rows from the disk. Each tab tells the others which row it
- * has changed. A tab may be closed before it can tell, so all rows are read again after as many
- * changes as an eighth of their number.
+ * has changed. A tab may be closed before it can tell, so all rows are read again now and then:
+ * with 800 rows, after every 100 changes (an eighth of their number).
  */
 import { Mutex } from '../store/support/mutex.ts'
 import { closedError, type Device, type Row } from './device.ts'

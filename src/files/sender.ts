@@ -1,7 +1,9 @@
 /**
  * Drains a device's durable queue of file uploads, copies and deletes (`file-queue.ts`), oldest
  * first and one at a time, with backoff. A lock lets only one tab send. A *row* is the stored
- * metadata of one file or delete (`device.ts`).
+ * metadata of one file or delete (`device.ts`). The *remote* is the server or relay that takes the
+ * files, and a copy's *source* is the file that the remote copies. A *restore* puts a server back
+ * to a backup, which loses what was sent since.
  */
 import { jitteredBackoffMs } from '../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../dynamo/core/errors.ts'
@@ -239,7 +241,7 @@ export class Sender {
     } catch (thrown) {
       const error = diskError(thrown)
       // If the source was deleted, the device must not bring it back by uploading its own bytes.
-      // The exception is a copy that the remote once had.
+      // The exception is a copy that was sent before (`sentAt`), and that a restore has lost.
       const isErased = isDeletedError(error) && row.sentAt === undefined
       const isSourceUnavailable = ['ERR_NOT_FOUND', 'ERR_FORBIDDEN'].includes(error.code)
       if (!hasBytes || isErased || !isSourceUnavailable) throw error

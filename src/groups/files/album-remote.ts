@@ -13,7 +13,9 @@ import { nameOfPath } from './paths.ts'
 export interface AlbumRemoteDependencies {
   /** The group's album at each of its relays. */
   readonly albums: readonly Album[]
-  /** The albums of earlier links. They keep a file until the current albums have taken it over. */
+  /**
+   * The albums of earlier links. They keep a file until it has been copied to the current albums.
+   */
   readonly earlierAlbums: readonly Album[]
   readonly beforePart: UploadSteps['beforePart']
   /** Aborts when the group leaves the link of `albums`. */
@@ -53,7 +55,7 @@ export class AlbumRemote implements Remote {
 
   /**
    * Uploads to every relay, and succeeds if one relay has stored the file. A relay that has failed
-   * gets the file later, when a sweep finds it missing (`sweeper.ts`).
+   * gets the file later, when the periodic check of the albums finds it missing (`sweeper.ts`).
    */
   async #upload(
     { path }: Row,
@@ -62,7 +64,8 @@ export class AlbumRemote implements Remote {
     ended: AbortSignal
   ): Promise<UploadResult> {
     const uploads = this.#uploads
-    // Each relay has an offset of its own, for which its upload asks.
+    // The offset is given as 0, because each relay may have a different part of the file. Each
+    // upload asks its own relay where to resume.
     await beforeSending(0)
     const steps = { beforePart: this.#dependencies.beforePart, onProgress }
     const failures: unknown[] = []

@@ -2,8 +2,8 @@
  * Mark-and-sweep for a group's *album*, which is its file store at one relay. A relay cannot read
  * the entries, so it cannot know which files they refer to. A member therefore sends a *statement*
  * that lists the needed files. The relay marks the other files, and deletes them after a grace
- * period. It takes needed files over from the albums of the group's earlier links, and answers with
- * those that it still lacks.
+ * period. It also copies needed files from the albums of the group's earlier invite links, and
+ * answers with those that it still lacks.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Album } from '../../relay-formats/album-port.ts'
@@ -37,8 +37,9 @@ export interface Needs {
 /**
  * Sends the statement, and resolves to the needed files that the relay lacks.
  *
- * Call it only while this device has read the whole mailbox. If Ben's device lacked the entry with
- * Ada's new photo, his statement would mark that photo for deletion.
+ * Call it only while this device has read the whole *mailbox*, which is the group's log of entries
+ * at the relay. If Ben's device lacked the entry with Ada's new photo, his statement would mark
+ * that photo for deletion.
  */
 export async function syncAlbum(
   album: StatedAlbum,

@@ -85,7 +85,8 @@ export async function keptFiles(
       return undefined
     }
   )
-  // A write after the peer's stop could bring back the memory of a forgotten group.
+  // The peer may have stopped because the group was deleted from this device. `remember` would then
+  // store that group's memory again.
   signal.throwIfAborted()
   const memory = await remember(dependencies, {
     albums,
@@ -156,7 +157,7 @@ interface AppAnswer {
   readonly needed: ReadonlySet<string>
   /** The lists and keys that `needed` has read. */
   readonly sources: ReadonlySet<string>
-  /** The losing values of the entries that it has read. */
+  /** The values that have lost a conflict, in the entries that it has read. */
   readonly losers: readonly unknown[]
   /** False if `needed` failed, or met a value that it could not read. */
   readonly isComplete: boolean

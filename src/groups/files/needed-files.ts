@@ -53,8 +53,10 @@ export async function neededFiles(
 const readMutexes = new WeakMap<Peer, Mutex>()
 
 /**
- * Runs `read` under the peer's mutex. Two albums are swept at once, and the search for one album
- * must not get into the log of what `needed` reads for the other.
+ * Runs `read` under the peer's mutex. The garbage collection of files runs for all the group's
+ * relays at once, each of which has an *album* of files. The search for references for one album
+ * also reads entries. Those reads must not get into the log of what `needed` reads for the other
+ * album.
  */
 export function readAlone<Result>(peer: Peer, read: () => Promise<Result>): Promise<Result> {
   const mutex = readMutexes.get(peer) ?? new Mutex()

@@ -197,7 +197,10 @@ export class RunningFiles {
     return opened
   }
 
-  /** A relay without files has refused these. Its operator may have switched files on since. */
+  /**
+   * Retries the uploads that a relay has refused because it stores no files at all. Its operator
+   * may have switched files on since.
+   */
   #retryForbiddenUploads({ files }: FileInternals): void {
     for (const file of files.uploads().snapshot().unsent)
       if (file.refusal?.code === 'ERR_FORBIDDEN')

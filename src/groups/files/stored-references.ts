@@ -45,8 +45,8 @@ export const sourcesIn = ({ keys, lists }: ReadLog): ReadonlySet<string> =>
 /**
  * Finds the files whose paths, `group/BYTES/HASH`, occur in a stored value. `suspects` are the
  * names of files that a relay has. For those, the hash alone counts too, since an app may store a
- * reference in a form of its own. `losers` are searched too: they are losing values that the app has
- * decrypted.
+ * reference in a form of its own. `losers` are searched too: they are values that have lost a
+ * conflict, and that the app has decrypted.
  */
 export async function storedReferences(
   peer: Peer,

@@ -31,7 +31,10 @@ import {
 import type { UploadSteps } from './paced-upload.ts'
 import { pathOfName } from './paths.ts'
 
-/** A sweep reads all entries that can have a file, so a busy group gets few. */
+/**
+ * The pauses between sweeps. A sweep reads all entries that can have a file, so it must not follow
+ * each change of a busy group.
+ */
 const sweepEveryMs = { whileRefused: 2000, afterChange: 30_000, idle: 600_000 } as const
 
 /** A sweep goes on after a file that it cannot carry, but gives up on a relay that keeps failing. */
@@ -183,8 +186,9 @@ export class Sweeper {
     const results = await Promise.allSettled(
       relayAlbumsOf(invite).map(target => this.#sweepAlbum(target, trustsNeeded, signal))
     )
-    // No refusal is final: the statement may have made space, the operator may have raised a limit,
-    // and a disk that has failed to read a file may work again.
+    // Each refused upload is tried again, since no refusal is final: the sweep may have made space,
+    // the operator may have raised a limit, and a disk that has failed to read a file may work
+    // again.
     const { files } = await internals()
     for (const file of files.uploads().snapshot().unsent)
       if (file.refusal !== undefined) await files.retry(file)

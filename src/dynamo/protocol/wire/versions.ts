@@ -2,15 +2,15 @@
  * Wire versions. A connection begins with a *hello* message from each peer, which names a range of
  * versions. The two peers speak the highest version that is in both ranges.
  *
- * A new version only adds. A new field of a message is optional and has `since`, so it is left out
- * for older peers. A new message is sent only where {@link WireVersions.with} allows it. So one
- * strict reader serves all versions, and no code for an old format is kept. A dialler's hello, member
- * records and stored records cannot change this way: they are read before the negotiation, or are
- * signed or hashed.
+ * A new version only adds. A new field of a message is optional, and its schema names the version
+ * that added it as `since`, so it is left out for older peers. A new message is sent only where
+ * {@link WireVersions.with} allows it. So one strict reader serves all versions, and no code for an
+ * old format is kept. A dialler's hello, member records and stored records cannot change this way:
+ * they are read before the negotiation, or are signed or hashed.
  *
  * A release raises `max` by one at most, and keeps `min` at or below the `max` of the release
- * before it, so that a ring can upgrade server by server. When `min` rises, each `since` up to it is
- * deleted.
+ * before it, so that a ring can upgrade server by server. When `min` rises to 8, each `since` of 8
+ * or less is deleted, because every admitted peer then reads that field.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 

@@ -198,8 +198,9 @@ export class DeviceGroups implements InnerGroups {
   }
 
   /**
-   * `useGroupPeer` opens the group again when this name changes. A peer that follows links lasts as
-   * long as its storage, which a viewer and a person who is invited again do not keep.
+   * `useGroupPeer` opens the group again when this name changes. With the option `followLinks`, a
+   * peer outlives a new link, so the name is that of its storage. The storage changes only for a
+   * viewer, and for a removed person who is invited again.
    */
   peerNameOf(group: Group): string {
     return (this.#followsLinks && this.#storageClusters.get(group)) || group.invite.cluster
@@ -258,7 +259,7 @@ export class DeviceGroups implements InnerGroups {
     invite: Invite,
     confirm: JoinGroupOptions['confirmReplacement']
   ): Promise<Group | undefined> {
-    // If a roster has replaced this link, the group that has left it is the answer.
+    // If a roster has replaced this link, `join` returns the group that has moved on from it.
     const successor = await this.#people?.successorOf(invite)
     if (successor !== undefined)
       return this.#groupOf(recordWithId(await this.#records.read(), successor))

@@ -36,8 +36,9 @@ export async function forgetData(
     (await records.read()).some(each => each.id === record.id && each.hasUnsentFiles === true)
   const { isShared, online } = peer.group({ progress: true }).snapshot()
   if (!isForced) {
-    // The record has edits from before the user's removal that the group never got. It is read
-    // again, because the peer's start may have just put them there.
+    // *Set-aside* edits are those from before the user's removal that the group never got. The
+    // group's stored record, which lists them, is read again, because the peer's start may have
+    // just put them there.
     if (recordWithId(await records.read(), record.id).setAsideEdits?.length)
       throw new StoreError(
         'ERR_UNSENT_WRITES',

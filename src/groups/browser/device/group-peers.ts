@@ -80,7 +80,8 @@ export class GroupPeers {
 
   /** Starts the group's peer, and merges any second storage of the group into it. */
   async start(requested: GroupRecord, followsLinks = false): Promise<Peer> {
-    // This tab's peers of an old link are then stopped or relinked before the caller goes on.
+    // If this tab still runs the group under an old link, that peer is first stopped or brought to
+    // the new link.
     await this.#checkLinks(
       open => open.record.id === requested.id && !hasSameLink(open.record, requested)
     )
@@ -247,7 +248,8 @@ export class GroupPeers {
     if (!this.#open.has(open)) return
     const { relinking } = PublicPeer.internalsOf(peer).engineLink
     // Ben was removed and invited again, so this storage is *set aside*: its unsent edits are kept
-    // for an owner, and never sent. A further edit in it would be stranded too, so the peer stops.
+    // for an owner, and never sent. A further edit in that storage would never reach the group
+    // either, so the peer stops.
     const isSetAside = storagesToMerge(record).some(
       left => left.setAsideLinks && left.cluster === storageLinkOf(open.record).cluster
     )
@@ -267,7 +269,8 @@ export class GroupPeers {
     relinking.follow(options)
     withPeople?.started(peer)
     for (const feature of this.#features) feature.relinked(record, peer)
-    // The merge needs a leader of the new link, which may wait for this check too.
+    // The merge is not awaited. It needs the tab that runs the peer under the new link, and that
+    // tab may be waiting for this check.
     this.#mergeStorages(record, peer).catch((error: unknown) => {
       if (this.#open.has(open))
         this.#options.logger?.warn('a second copy of a group is not merged yet', {

@@ -31,7 +31,10 @@ export interface GroupRecord {
   readonly syncedRelays?: readonly string[]
   /** Only the option `people` reads and writes this field. */
   readonly membership?: Membership
-  /** The edits that the group never got, from storages that are deleted (`groups/people/edits/unsent-edits.ts`). */
+  /**
+   * The edits that a removed person made and the group never got. They are saved here when her old
+   * storage is deleted (`groups/people/edits/unsent-edits.ts`).
+   */
   readonly setAsideEdits?: readonly StoredEdit[]
   /**
    * The option `files` sets this flag before it adds a file, and clears it when a relay has all
@@ -118,8 +121,9 @@ export class GroupRecords {
   }
 
   /**
-   * Stores a record as `groupFrom` has read it, which takes over a half-done move. Call it only
-   * under the group's lock for moves (see `movingFromOnDisk`).
+   * Stores a record in the form that `groupFrom` has given it. If a *move* to a new link was left
+   * half done, this tab thereby takes that move over. Call it only under the group's lock for
+   * moves, so that no other tab is in the middle of one (see `movingFromOnDisk`).
    */
   rewrite(id: string): Promise<GroupRecord> {
     return this.write(records => {

@@ -165,7 +165,8 @@ class BrowserFiles implements FeatureHooks {
     )
     await deleteMemory(this.#memoryOf(old))
     await this.#change(record, latest => ({
-      // A viewer's link is not among the left links, since her storage is not kept.
+      // A viewer's link is not among the left links, since her storage is not kept. So
+      // `withLeftLinks` would miss it, and it is added here.
       ...(isReadOnly(old) && withEarlierLinks(latest, [old])),
       ...(hasUnsent && { hasUnsentFiles: true })
     }))
@@ -278,7 +279,10 @@ class BrowserFiles implements FeatureHooks {
     return use(device).finally(() => device.close())
   }
 
-  /** A readers-writer lock: any tabs can add at once, and the flag is cleared only while none does. */
+  /**
+   * Guards the record's flag `hasUnsentFiles` with a readers-writer lock. Several tabs can add
+   * files at once, and the flag is cleared only while no tab is adding one.
+   */
   #unsentFlag(record: GroupRecord): UnsentFlag {
     const lock = `${this.#storageOf(storageLinkOf(record))}:adding`
     const set = (hasUnsentFiles: boolean): Promise<void> =>

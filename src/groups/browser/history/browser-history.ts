@@ -3,8 +3,9 @@
  * into a browser's groups: each peer that starts gets a recorder, which signs with the key of this
  * device's person.
  *
- * A recorder holds the record of typing back until the user pauses. To *flush* it is to store that
- * record now. `../device/features.ts` says when each hook is called.
+ * A recorder stores a signed *record* of each change. While the user types, it holds that record
+ * back until she pauses. To *flush* it is to store that record now. `../device/features.ts` says
+ * when each hook is called.
  */
 import { assert } from '../../../dynamo/core/errors.ts'
 import type { GroupHistoryCalls } from '../../api/history.ts'

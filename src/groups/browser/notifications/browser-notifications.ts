@@ -111,7 +111,8 @@ class BrowserNotifications implements FeatureHooks {
 
   /**
    * Drops a waiting notice too, since a notice is no reason to keep a group that the user wants
-   * gone. The entry stays only while a relay still has to be told to unsubscribe.
+   * gone. The entry stays only while it has *withdrawals*, which are requests to unsubscribe that
+   * have yet to reach a relay.
    */
   async forget({ id }: GroupRecord): Promise<void> {
     await this.#unsubscribe(id)

@@ -1,7 +1,8 @@
 /**
  * Manages the browser's one push subscription, which all groups and relays share. A subscription
- * accepts only one VAPID key. So the browser makes that key itself, and each relay gets the key
- * together with the subscription.
+ * accepts only one VAPID key, which is the key with which a sender signs its pushes, and a
+ * browser's groups may use several relays. So the browser makes that key itself, and each relay
+ * gets the key together with the subscription.
  */
 import { resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
@@ -34,7 +35,8 @@ export function hasPush(): boolean {
 
 /**
  * In a page that a tap on a notification has opened, an iPhone may report the permission as
- * `'default'`. A browser ends its subscription with the permission, so the subscription decides then.
+ * `'default'`. A browser ends its subscription when the user takes the permission back, so in that
+ * case a subscription that still exists counts as the permission.
  */
 export async function isPermitted(): Promise<boolean> {
   if (!hasPush() || Notification.permission === 'denied') return false

@@ -89,9 +89,10 @@ export function entriesOfOrigin(): Promise<readonly Entry[]> {
 }
 
 /**
- * Returns the device's next sequence number, which rises even if the clock goes back. The number is
- * at least the time, so that it also exceeds the numbers that a restored browser profile has
- * forgotten.
+ * Returns the device's next sequence number, which rises even if the clock goes back. A relay
+ * orders the device's requests by it. The number is at least the time in milliseconds: a browser
+ * profile that is restored from a backup has an old `lastNumber`, and must still exceed the numbers
+ * that it has used since.
  */
 export function nextNumber({ lastNumber }: Entry): number {
   return Math.max(lastNumber + 1, Math.floor(realEnvironment.wallMs()))

@@ -174,8 +174,8 @@ export class PeerCompanion {
   async #end(): Promise<void> {
     await this.#peer.stop().catch(() => undefined)
     this.#stopped.abort()
-    // A forgotten group sends no notice. Its deleted database shows no unsent edit, although the
-    // edit may have reached no mailbox.
+    // A forgotten group sends no notice. Its database is deleted, so the outbox would find no
+    // unsent edit there, and would send the notice of an edit that may have reached no mailbox.
     if (!isForgotten(this.#peer.stopped().snapshot())) await this.#sending.run()
   }
 }

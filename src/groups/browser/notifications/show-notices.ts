@@ -1,6 +1,6 @@
 /**
- * Runs in the service worker. It decrypts a pushed notice, shows the notice, and opens the notice's
- * group when the user taps it.
+ * Runs in the service worker. It decrypts a *notice*, which is a push message from another member
+ * of a group, shows the notice, and opens the notice's group when the user taps it.
  *
  * The pages store one *entry* for each group (`entry.ts`). Its `reader` has the key that decrypts
  * the group's notices, and its *withdrawals* are unsubscribe requests that have yet to be sent.
@@ -82,8 +82,8 @@ function groupOf(notification: Notification | undefined): string | undefined {
 /**
  * Sends the waiting requests to unsubscribe. Ada has switched a group off while offline, so its
  * relay still pushes. Those pushes show nothing, and at the third such push Safari ends the
- * subscription of all her groups. So this cannot wait for her next visit, which sends the requests
- * again and removes them.
+ * subscription of all her groups. So the requests cannot wait for her next visit. They stay stored
+ * all the same: that visit sends them again, and only then removes them.
  */
 async function sendWithdrawals(): Promise<void> {
   const pending = (await readEntries()).flatMap(({ withdrawals }) => withdrawals)

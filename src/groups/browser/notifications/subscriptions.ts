@@ -1,7 +1,7 @@
 /**
- * Reconciles the subscriptions at the relays with what the user wants. Each step is idempotent, and
- * a relay orders a device's requests by their sequence numbers. So any tab may reconcile at any
- * time, and the next visit repeats whatever was interrupted.
+ * Reconciles this device's push subscriptions at the relays with what the user wants. Each step is
+ * idempotent, and a relay orders a device's requests by their sequence numbers. So any tab may
+ * reconcile at any time, and the next visit repeats whatever was interrupted.
  *
  * A group's *entry* stores that state (`entry.ts`). Its *registration* is the signed request to
  * subscribe, and its *withdrawals* are signed requests to unsubscribe that have yet to reach a

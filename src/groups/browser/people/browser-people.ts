@@ -189,7 +189,8 @@ class BrowserPeople implements PeopleHooks {
   }
 
   #trySync(when: 'always' | 'if changed here'): Promise<void> {
-    // A join that a crash has interrupted ends first, so that the keyring gets its group.
+    // If a crash has interrupted a join by invitation (a *claim*), that join is finished first, so
+    // that the keyring gets its group.
     return (when === 'always' ? this.#person.resumeClaims() : Promise.resolve())
       .then(() => this.#person.syncKeyring(when))
       .catch((error: unknown) => this.host.warn('the linked devices are not synced', error))

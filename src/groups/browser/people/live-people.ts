@@ -11,7 +11,8 @@ import { live, type Live } from '../../../store/support/live.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 
 /**
- * The *directory*, a group's list of people, keeps an entry for each device under each past link.
+ * The *directory*, a group's list of people, keeps an entry (a *card*) for each device under each
+ * past invite link. So this limit must be far above the number of members.
  */
 const cardsMax = 100_000
 
