@@ -19,7 +19,8 @@ import type { RecordedList } from './recorded-list.ts'
 type StartWatch = () => () => void
 
 /**
- * The value is `unknown` until `ask` has answered. `stateOf` puts a result into its public form.
+ * Until `ask` has answered, the live value has the placeholder state `unknown`. `stateOf` puts a
+ * result into its public form.
  */
 export function liveAnswer<Result, State extends Known>(
   list: RecordedList,

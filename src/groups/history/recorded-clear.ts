@@ -1,6 +1,6 @@
 /**
  * Implements `clear` for a collection with a history, so that each cleared entry can be restored
- * from the bin.
+ * from the *bin*, which is the history's list of deleted entries.
  *
  * The peer deletes a list page by page, and may run in another tab. Before it deletes a page, it
  * calls `recordPage` here, and waits until a signed record of each entry's delete is stored.
@@ -17,7 +17,8 @@ export async function clearWithRecords(
   options: ClearCollectionOptions | undefined
 ): Promise<ClearResult> {
   const recordings: Recording[] = []
-  // The result of the whole `clear`. If that fails, the recorder withdraws the records.
+  // The result of the whole `clear`. If that fails, the recorder *withdraws* the records, which
+  // means that it deletes them again.
   const outcome = Promise.withResolvers<ClearResult>()
   const recordPage = async ({ listIndex, items }: ClearedPage): Promise<void> => {
     // Index 0 is the collection's own list. The scopes that the option `groups` names follow it.

@@ -94,8 +94,9 @@ export class Recorder {
     let change: Change | undefined
     let recordOfDelete: Promise<string | undefined> | undefined
     const forget = (): void => void (change && this.#unrecorded.delete(change))
-    // A write may be computed several times, and its last difference counts. A put that is computed
-    // again on top of its own draft finds no difference, so the earlier one stays.
+    // A write may be computed several times, and its last difference counts. But a put may be
+    // computed again on top of the value that it has already shown on this device. It then finds no
+    // difference, and the earlier difference stays.
     const observe: EntryCheck = observed => {
       const latest = recordOfDelete === undefined ? this.#changeOf(list, observed) : undefined
       if (latest === undefined) return
@@ -252,7 +253,10 @@ export class Recorder {
     return this.#lastSigner.reading
   }
 
-  /** Adds one record of a change and removes another, under all orders at once. */
+  /**
+   * Adds one record of a change and removes another, in one batch. A record is stored once for each
+   * *order* in which it is queried: by entry, by time and, for a delete, in the bin.
+   */
   async #write(
     list: RecordedList,
     change: Change,

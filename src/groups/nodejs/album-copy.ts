@@ -201,7 +201,8 @@ export class AlbumCopy {
       const file = join(this.#folder, name)
       const sinceMs = before.unneededSinceMs[name]
       const isDue = sinceMs !== undefined && wallMs >= sinceMs + graceMs
-      // A relay may have a longer grace, and the copy would then download the file again.
+      // A file that the relay still lists is not deleted. The relay may have a longer grace period,
+      // and the copy would then only download the file again.
       if (isDue && !stillListed.has(name)) await rm(file, { force: true })
       else if (sinceMs !== undefined) unneededSinceMs[name] = sinceMs
       // A statement says nothing of a file that came after it, and a relay may replay an old one.

@@ -249,8 +249,9 @@ export class DevicePerson {
     const host = this.#host
     const relays = host.relays ?? (await host.groups.read())[0]?.invite.relays
     const { keyrings } = await host.person.update(person => {
-      // From now on another device may have the keyring of a failed lockout, so no retry may reuse
-      // it.
+      // `unsharedKeyring` marks a keyring that a failed lockout has made, and that a retry may
+      // reuse because no other device has it. This link gives it to another device, so the mark is
+      // removed.
       if (person.unsharedKeyring !== undefined) return { ...person, unsharedKeyring: undefined }
       if (person.keyrings.length > 0) return person
       if (relays === undefined)
@@ -409,8 +410,8 @@ export class DevicePerson {
       (message: string) =>
       (error: unknown): void =>
         host.warn(message, error)
-    // After a move, `during` starts a peer for the new link. That start moves the data, which stops
-    // this peer.
+    // If a roster moves the group to a new link, `during` starts a peer for that link. That start
+    // moves the data, which stops this peer.
     gate
       .watch(stopped.signal)
       .then(hasMoved => hasMoved && host.during(group.id, next => hasUploaded(host, next)))

@@ -102,7 +102,8 @@ export function ownCards(
     ...(main !== undefined &&
       key !== main && {
         sameAs: main.id,
-        // Only a roster of format 2 needs the signatures, but a card may be written before it is read.
+        // Only a group with roles (a roster of format 2) needs the signatures. They are always
+        // added, because a device may write its card before it has read the roster.
         signatures: sameAsSignatures(key, main)
       }),
     ...(key === main && farewells.length > 0 && { farewells })
@@ -319,8 +320,9 @@ function peopleInRosterCopy(
 
 /**
  * Maps keys to main ids in a group with roles, where `sameAs` counts only if both keys have signed
- * it. An id that a lockout has replaced maps to its successor. Its signature counts for nothing,
- * because the thief of a lost device may have its key.
+ * it. A person who has lost a device gets a new id by a *lockout*, and her old id maps to the new
+ * one. A signature of the old id counts for nothing, because the thief of the device may have its
+ * key.
  */
 function signedMainIdsIn(cards: readonly Card[], roster: RosterTwo): Directory['mainIdOf'] {
   const successors = new Map(

@@ -42,8 +42,9 @@ export const signaturesMax = 2000
 type Verify = (id: string, statement: string, signature: string | undefined) => Promise<boolean>
 
 /**
- * The statement leaves out the link, so that a device's cards under all links need one verification.
- * A signature therefore says nothing about who is a member.
+ * Returns the text that a card's signature covers. It leaves out the group's invite link, so that a
+ * device's cards under all links need one verification. A signature therefore says nothing about
+ * who is a member.
  */
 function cardStatement(group: KnownGroup, { person, name, device, sameAs }: Card): string {
   const fields = [originOf(group), person, name.text, name.version, device, sameAs ?? null]
@@ -146,7 +147,8 @@ export class SignedCards implements CardSigning {
 async function verifiedCard(group: KnownGroup, card: Card, verify: Verify): Promise<Card> {
   const { signature, sameAs, signatures = [], ...plain } = card
   const { person, device } = plain
-  // After a lockout, the thief of the lost device still has the old key. So its signature is void.
+  // A *lockout* gives a person a new key after she has lost a device. The thief of that device
+  // still has the old key, so a signature by a former id is void.
   const isFormerId = rosterWithRolesOf(group)?.people.some(({ formerIds }) =>
     formerIds?.includes(person)
   )

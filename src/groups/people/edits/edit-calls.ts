@@ -32,7 +32,7 @@ export interface Attachments {
   unpack(packed: Blob): Promise<Blob>
   /** Adds the attachments of these edits to the group's files. */
   add(peer: Peer, packed: Blob, edits: readonly UnsentEdit[]): Promise<void>
-  /** Deletes the attachments that were set aside. */
+  /** Deletes the attachments that this device has saved for the group's unsent edits. */
   discard(id: string): Promise<void>
 }
 

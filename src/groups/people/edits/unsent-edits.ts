@@ -47,7 +47,8 @@ export const hasSetAsideEdits = ({ setAsideEdits = [] }: KnownGroup): boolean =>
 
 /** Resolves to all edits of this device that the group lacks, as far as the device can tell. */
 export async function unsentEditsOf(host: PeopleHost, id: string): Promise<readonly StoredEdit[]> {
-  // The peer's start finishes setting an earlier storage aside.
+  // `during` starts the group's peer. If the edits of an earlier storage have yet to be set aside,
+  // that start does it.
   return host.during(id, async peer => {
     const isRemoved = membershipOf(await groupWithId(host, id)).link.isRemoved === true
     if (!isRemoved) await dropArrivedEdits(host, id, peer)
@@ -110,9 +111,10 @@ export async function setStorageAside(
   }
   const old = await open(links[0] ?? storage, storage, options as Partial<PeerOptions>)
   try {
-    // A member who becomes a viewer can rely on her uploads. A person who comes back cannot: her
-    // old mailbox may be a thief's, or one that an owner has skipped by `force`. So she keeps all
-    // her edits, until she sees them in the group.
+    // A member who becomes a viewer can trust that the group has what she has uploaded. A person
+    // who comes back after a removal cannot: she may have uploaded to a link that the thief of
+    // another device of hers has made, or to a mailbox that an owner has left unread by `force`. So
+    // she keeps all her edits, until she sees them in the group.
     const trustsUploads = isReadOnly((await groupWithId(host, id)).invite)
     const edits = await retryIfLeaderCloses(async () => {
       await PublicPeer.internalsOf(old).engineLink.call('freeze', {})
@@ -128,7 +130,10 @@ export async function setStorageAside(
   }
 }
 
-/** The forwarding address of a move is no edit that anybody would review. */
+/**
+ * An entry that was moved to another list leaves a forwarding address. The library writes that
+ * address, so it is no edit that anybody would review.
+ */
 const isAddress = (key: Uint8Array): boolean => isAddressList(toMapKey(partsOf(key)?.[0] ?? key))
 
 /**
@@ -159,7 +164,8 @@ async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly Store
  * Returns the replica ids of all writers that are not this device. The device cannot list its own
  * ids, because a storage gets a new replica id when it is restored. But every other device has
  * written a *card*, its entry in the group's list of people. And an edit that an owner has accepted
- * has the same writer id as its receipt.
+ * has the same writer id as its *receipt*, the item by which the group remembers that it was
+ * accepted.
  */
 function otherWritersIn(entries: Iterable<ReplicaEntry>, ownDevice: string): Set<string> {
   const writers = new Set<string>()

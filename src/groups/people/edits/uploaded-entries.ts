@@ -14,7 +14,7 @@ import { checkpointRow, settledSuffix } from '../../../store/mailbox/member/chec
 import { decodeManifest } from '../../../store/mailbox/member/manifest.ts'
 
 export interface UploadedEntries {
-  /** False if the device knows no mailbox's contents, as after it has seen the erase. */
+  /** False if the device knows no mailbox's contents, as once it has seen the mailbox erased. */
   readonly isKnown: boolean
   /**
    * Has each entry that a mailbox had, by the hash of its key followed by the hash of its record.

@@ -42,8 +42,9 @@ export const attemptsMax = 8
 /** How long a caller waits for a slow relay, once another relay has answered. */
 const stragglerMsMax = 2000
 /**
- * Each device stores a copy of the log, so the log is bounded. At either limit, the next segment
- * replaces all earlier segments.
+ * A register that is written by `append` keeps its earlier segments as a *log*. Each device stores
+ * a copy of that log, so the log is bounded. At either limit, the next segment replaces all earlier
+ * segments.
  */
 const logMax = { segments: 100, bytes: 2 ** 20 } as const
 
@@ -248,8 +249,9 @@ export async function listingAt(port: MailboxPort): Promise<readonly string[]> {
 }
 
 /**
- * Returns the header of a segment that replaces all of `names`. The segment may use the quota's
- * reserve, so that a member who fills the quota can still be removed.
+ * Returns the header of a segment that replaces all of `names`. The segment may use the *reserve*,
+ * which is space that a relay allows beyond the ordinary quota. Otherwise a member could prevent
+ * her own removal by filling the quota.
  */
 export function replacingAll(names: readonly string[]): SegmentHeader {
   return {

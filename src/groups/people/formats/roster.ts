@@ -253,7 +253,10 @@ export function sealLink(
   return sealFor(id, [secret, ...replaces].join(' '), linkIdOf(invite), random)
 }
 
-/** Seals the seed of the owners' key for one owner. Its context differs from that of the link. */
+/**
+ * Seals the seed of the owners' key for one owner. It is encrypted with other associated data than
+ * the link is, so neither sealed text can pass for the other.
+ */
 export function sealOwnersKey(
   { seed }: KeyPair,
   id: string,

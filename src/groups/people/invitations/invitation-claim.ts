@@ -147,8 +147,9 @@ async function finishOrRefuse(
 
 /**
  * True if a person who is in the group already must leave the invitation unclaimed: Ada tries the
- * link that she has made for Ben, or it offers a lower role than she has. Any other member claims
- * it, or she could keep it and come back by it after her removal.
+ * link that she has made for Ben, or it offers a lower role than she has. In all other cases a
+ * member uses the invitation up. Otherwise she could save it, and come back by it after her
+ * removal.
  */
 function isForAnother(group: KnownGroup, invitationId: string, { role }: Terms): boolean {
   const [roster, self] = [rosterOf(group), ownIdIn(group) ?? '']

@@ -241,7 +241,8 @@ function withGuest(
   const before = directory.people.find(({ id }) => id === mainId)
   if (before === undefined) return [...people, guest]
   const planned = people.find(({ id }) => id === mainId)
-  // A decision drops or copies the object of each person whom it is about, even if her role stays.
+  // A decision removes or replaces the object of each person whom it is about, even if her role
+  // stays. So if the plan still has the very same object, the decision is not about her.
   const isDecisionAboutHer = !decided.people.includes(before)
   if (planned === undefined || isDecisionAboutHer) return people
   const role = roleRanks[guest.role] > roleRanks[planned.role] ? guest.role : planned.role

@@ -40,8 +40,9 @@ const lifetimeMs = { default: 14 * dayMs, max: 90 * dayMs } as const
 /** A guest often comes while the owner still looks, so a young invitation is read more often. */
 const watchEveryMs = { min: 5000, max: 300_000, shareOfAge: 0.25 } as const
 /**
- * Each open invitation costs two requests. So a watch makes at most one request a second, and slows
- * down to 8,640 a day, well below a relay's `addressDailyRequestsMax`.
+ * Each poll costs two requests for each open invitation, so the interval grows with their number.
+ * The polling then makes at most one request a second, and slows down to 8,640 a day, well below a
+ * relay's `addressDailyRequestsMax`.
  */
 const watchMsPerInvitation = { min: 2000, max: 20_000 } as const
 

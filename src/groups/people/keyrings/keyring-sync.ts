@@ -191,13 +191,14 @@ export async function mergeIntoDevice(
   address: KeyringAddress,
   keyring: Keyring | undefined
 ): Promise<Keyring> {
-  // A thief could pass the old keyring off as one from a lockout, in order to plant a new key in
-  // it.
+  // In a *lockout*, a person whose device was stolen gets a new keyring and new keys. The thief can
+  // still write the old keyring, and could pass it off as one from a lockout in order to plant a
+  // new key of his own.
   if (keyring !== undefined && keyring.isFromLockout !== isFromLockout(address))
     throw new StoreError('ERR_MAILBOX', 'A linked device has damaged the keyring. Lock it out.')
-  // The caller writes the result into this keyring. If another tab has begun a lockout meanwhile,
-  // the thief can read this keyring, and the result would have the new keys. The two checks throw
-  // then.
+  // The caller writes the result into the keyring at `address`. If another tab has begun a lockout
+  // meanwhile, that is the old keyring, which the thief can read, and the result would give him the
+  // new keys. `mustHold` and `mustNotHaveMoved` throw in that case.
   const person = await host.person.update(own => {
     mustHold(own, address)
     return keyring ? mergePerson(own, keyring) : own

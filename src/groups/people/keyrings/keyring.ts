@@ -164,7 +164,9 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   const informed = abandoned ? withMembership(group, { abandoned }) : group
   const hasNewLink = invite.cluster !== group.invite.cluster
   const moved = hasNewLink ? movedTo(informed, invite) : informed
-  // No roster has proved this move, so a lockout must be able to check it (`Membership.ledFrom`).
+  // Only the keyring vouches for this move, and the thief of a device can write into the keyring.
+  // So the old link is kept as `Membership.ledFrom`, from which a later lockout of that device
+  // checks the move against the signed rosters.
   const leavesOwnedLink = hasNewLink && group.invite.roster !== undefined
   const merged = withMembership(withKeyState({ ...moved, name: label.text }, both), {
     ...(leavesOwnedLink && { ledFrom: membershipOf(group).ledFrom ?? group.invite }),
@@ -271,7 +273,7 @@ function keptCopies(
 
 /**
  * True if all devices have forgotten the group, or if this device has. A person who joins the group
- * again gets a new key, so the tombstones do not hide the group then.
+ * again gets a new key, so her old keys in `declined` do not hide the group then.
  */
 function isForgotten(entry: KeyringGroup, person: OwnPerson): boolean {
   return (

@@ -38,7 +38,10 @@ import { newKeyPair, type Randomness } from '../keys/person-key.ts'
 import { linkIdOf } from '../formats/roster.ts'
 import { movedAside } from '../records/set-aside.ts'
 
-/** Drops all keyrings for a new one, and begins a lockout in each group. */
+/**
+ * Drops all keyrings for a new one, and begins a *lockout* in each group: the person gets a new key
+ * there, which an owner is to list in place of her old ones.
+ */
 export async function startNewKeyring(host: PeopleHost): Promise<void> {
   const ofGroups = (await host.groups.read())[0]?.invite.relays
   await host.person.update(person => {

@@ -17,7 +17,10 @@ export interface Farewell {
 }
 
 export const farewellsPerCardMax = 8
-/** A signature takes milliseconds to verify, so a flood of farewells must not hold the page. */
+/**
+ * At most this many farewells are verified. Each takes milliseconds, so a flood of them would
+ * freeze the page.
+ */
 const verifiedMax = 16
 
 /** A key serves one group, so the signed text need not name the group. */

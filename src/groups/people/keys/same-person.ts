@@ -20,7 +20,10 @@ export interface SameAsClaim {
   readonly signatures?: readonly string[]
 }
 
-/** A signature takes milliseconds to verify, so a flood of claims must not hold the page. */
+/**
+ * At most this many claims are verified. Each takes milliseconds, so a flood of them would freeze
+ * the page.
+ */
 const verifiedMax = 8
 
 export function sameAsStatement(person: string, sameAs: string): string {

@@ -174,7 +174,7 @@ export async function pursueLockout(host: PeopleHost, id: string, change: Change
 /**
  * Returns the old keys that sign the request. A request has room for only a few, and the thief may
  * have flooded the old keyring with keys. So her main key comes first, and then the keys that the
- * roster lists.
+ * roster lists. `strays` are further old keys that the thief may know, and that serve only to sign.
  */
 function oldKeysOf(group: KnownGroup): readonly KeyPair[] {
   const { keys, lockout } = membershipOf(group)

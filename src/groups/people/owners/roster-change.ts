@@ -137,7 +137,8 @@ async function finish(host: PeopleHost, id: string): Promise<void> {
   // has left, its *forwards*, where absent members will look.
   const steps = await Promise.allSettled([
     visitForwards(host, check.group, 'new'),
-    // A guest who opens an offer of the old link waits until an owner's next visit lists her.
+    // The open invitations must offer the new link. If this fails, a guest who opens one gets the
+    // old link, and waits until an owner's next visit lists her.
     syncInvitations(host, id, 'all').catch((error: unknown) =>
       host.warn('an invitation does not have the new link yet', error)
     ),

@@ -89,7 +89,10 @@ export interface KnownGroup {
    * Read this field through `membershipOf`, since it may be missing or describe an earlier link.
    */
   readonly membership?: Membership
-  /** The edits that the group never got, from storages that are deleted (`../edits/unsent-edits.ts`). */
+  /**
+   * The edits that a removed person made and the group never got. They are saved here when her old
+   * storage is deleted (`../edits/unsent-edits.ts`).
+   */
   readonly setAsideEdits?: readonly StoredEdit[]
   /** The ids of the edits that a removed person has given up, and that her storage still has. */
   readonly discardedEdits?: readonly string[]
@@ -298,7 +301,10 @@ export interface OwnPerson {
   readonly formerIds?: readonly FormerId[]
   /** The invitations that this device is claiming (`../invitations/invitation-claim.ts`). */
   readonly claims?: readonly PendingClaim[]
-  /** Is set until her groups have the keys for a new keyring. `entries` are that keyring's. */
+  /**
+   * Is set from when the person changes to a new keyring until each of her groups has its new keys.
+   * `entries` are the groups in that keyring.
+   */
   readonly unfinishedMove?: { readonly entries: readonly KeyringGroup[] } | undefined
   /** The id of the keyring that a failed lockout has made, until a device link hands it out. */
   readonly unsharedKeyring?: string | undefined

@@ -24,7 +24,10 @@ import { listOf, objectOf, textUpTo, type Check } from '../../../dynamo/core/jso
  */
 type Cards = readonly { readonly person: string; readonly link: string }[]
 
-/** A signature takes milliseconds to verify, so one request must not hold the page. */
+/**
+ * A request has at most this many old keys. Each signature takes milliseconds to verify, so a
+ * request with many would freeze the page.
+ */
 export const oldIdsMax = 8
 /** The code has 66 bits, so that a thief cannot search for a key with the same code. */
 const codeDigits = 20

@@ -1,6 +1,7 @@
 /**
- * Translates between the records that the code works with (`host.ts`) and their form on disk. A
- * browser and an always-on copy call it on each read and write, so no other file knows these names:
+ * Translates a device's records of its user and her groups between the form that the code works
+ * with (`host.ts`) and their form on disk. A browser and an always-on copy call it on each read and
+ * write, so no other file knows these names:
  *
  * | in the code                                  | on disk                  |
  * | -------------------------------------------- | ------------------------ |
@@ -11,9 +12,9 @@
  * | a storage's `setAsideLinks`                  | `setAsideByNewerRelease` |
  * | a person's `keyrings`, after a lockout       | `keyringsOfNewerRelease` |
  *
- * The names on disk must not change, because release 0.10.0 reads them. They were chosen so that
- * release 0.9.0 fails at such a record, and cannot misread it. `../keyrings/keyring-format.ts` does
- * the same job for the keyring at a relay.
+ * The names on disk must not change, because release 0.10.0 reads them. Release 0.9.0 does not know
+ * these features, and the names were chosen so that it fails at such a record, and cannot misread
+ * it. `../keyrings/keyring-format.ts` does the same job for the keyring at a relay.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import { withKeptStorage, type LeftStorage } from '../../../store/peer/left-links.ts'

@@ -49,8 +49,8 @@ export async function visitForwards(
 ): Promise<void> {
   const nowMs = host.environment.wallMs()
   // A device notices that a relay was emptied when the current register lacks rosters that the
-  // device has. After a handover, that register has none to miss. Until it has one, each start
-  // visits the forwards.
+  // device has. After a handover, the new owner's register is empty anyway, so an emptied relay
+  // would go unnoticed. Until she has signed a roster, each start therefore visits the forwards.
   const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
   const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
   const currentLink = rosterOf(group)?.link
@@ -81,8 +81,9 @@ export async function visitForwards(
 
 /** Returns the replaced links whose mailboxes this device has undertaken to erase. */
 export function linksToErase(group: KnownGroup): readonly Invite[] {
-  // Ada notes a link before her commit. If Ben's commit wins and makes her a viewer, she cannot
-  // fill the new mailbox, and so must not erase the old one.
+  // Ada adds a link to `erasing` before she commits the roster that replaces it. If Ben's commit
+  // wins and makes her a viewer, she cannot fill the new mailbox, and so must not erase the old
+  // one.
   if (isReadOnly(group.invite)) return []
   return membershipOf(group).erasing.filter(({ cluster }) => cluster !== group.invite.cluster)
 }

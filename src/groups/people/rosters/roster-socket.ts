@@ -19,8 +19,9 @@ import { pause } from '../../../store/support/pause.ts'
 import { atMost } from '../../../store/support/wait.ts'
 
 /**
- * Heartbeats replace a listing of the roster only for this long. Cloudflare answers them without
- * waking the object, so an object that was replaced during a partition may not know that it is stale.
+ * Heartbeats replace a listing of the roster only for this long. On Cloudflare, a Durable Object
+ * holds the mailbox, and the platform answers heartbeats without waking it. So an object that was
+ * replaced during a network partition may still seem to confirm an outdated head.
  */
 const confirmingMsMax = 600_000
 

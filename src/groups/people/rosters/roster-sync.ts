@@ -291,8 +291,8 @@ function follow(
     const { keys, former, forwards, invitation } = membershipOf(renewed)
     const { relays, cluster } = latest.invite
     const invite = inviteIn(roster, latest.invite, keys)
-    // A roster that leads back to an earlier link counts as having no link. That link's storage may
-    // be deleted, so a move back would lose the data.
+    // A roster that leads back to an earlier link counts as having no link. The storage of that
+    // earlier link may be deleted, so a move back would lose the data.
     if (invite === undefined || [cluster, ...former].includes(invite.cluster))
       return withLinkState(latest, {
         isRemoved: true,
