@@ -20,10 +20,11 @@ import { browserRecords } from './browser-records.ts'
 const format = 1
 const dayMs = 86_400_000
 /**
- * An unused index is deleted after this time. An app leaves one behind when it raises a `version`.
+ * An unused index is deleted after this time. An app leaves such an index behind when it raises the
+ * `version` of an index or of its collection.
  */
 const unusedMsMax = 30 * dayMs
-/** Begins the key of the record that says when an index was last opened. Its prefix follows. */
+/** A record with the key `used PREFIX` says when the index with that prefix was last opened. */
 const usedMark = 'used '
 
 /** How a running index hears of changes to its list. */

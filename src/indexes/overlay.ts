@@ -8,8 +8,9 @@
  * 2. `setShown`: the rows of what was read are kept here, and hide the entry's stored rows.
  * 3. `setReported`: the feed brings the same writes, and the entry leaves the overlay.
  *
- * Writes are compared by their *dots*, which are their ids. An entry whose rows cannot be stored
- * (`mustBeReread`) stays here.
+ * Writes are compared by their *dots*, which are their ids. An entry stays here if its rows cannot
+ * be stored, because it has an error or an expiry will change them (`mustBeReread`). A *row* is one
+ * index key together with its entry's id.
  */
 import { RecentMap } from '../dynamo/core/containers/recent-map.ts'
 import { hasSameItems, mustBeReread, type EntryRows } from './entry-rows.ts'

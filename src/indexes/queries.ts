@@ -205,7 +205,7 @@ export async function findEntries<Value>(
       }
     })
     if (corrected.size > correctedBefore) continue
-    // The cache keeps only the entries that are shown, and that the overlay does not govern.
+    // The cache `read` keeps only the entries that are shown, and that are not in the overlay.
     for (const id of read.keys())
       if (!entries.has(id) || running.overlay.entries.has(id)) read.delete(id)
     return { ...result, entries: rows.flatMap(({ id }) => entries.get(id) ?? []) }

@@ -1,7 +1,8 @@
 /**
  * Keeps one index equal to what a scan of its list would give. Its rows come from three places:
  * - The *stored index* follows the list's change *feed*, and is committed with the feed's cursor.
- * - The *overlay* has the entries that the device shows otherwise, as after its own edit.
+ * - The *overlay*, in memory, has the entries whose value on this device differs from the feed's,
+ *   as after the device's own edit.
  * - A *scan* of the cached copies replaces the stored index on a client that reaches no server.
  *
  * The work goes in *rounds* (`#run`). A round follows the feed (`#follow`), and meanwhile finds out
@@ -29,9 +30,15 @@ import { StoredIndex } from './stored-index.ts'
 
 /** Changes are committed in batches. What a crash loses before that comes again from the feed. */
 const commitDelayMs = 1000
-/** A catch-up of so many entries is committed at once, because a visit may end before the delay. */
+/**
+ * If the feed has brought this many entries while catching up, they are committed at once. The user
+ * may close the page before `commitDelayMs` is over.
+ */
 const urgentEntriesMin = 32
-/** After so many own writes, a full replica asks its feed again, instead of reading each entry. */
+/**
+ * Each own write marks its entry as *stale*, so that the next query reads it. Beyond this many
+ * stale entries, a full replica (a peer that stores every key) restarts its feed instead.
+ */
 const staleEntriesMax = 512
 const retryMs = 500
 
@@ -230,8 +237,8 @@ export class RunningIndex<Value> implements ListListener {
       })
       if (signal.aborted) return
       this.error = undefined
-      // The feed has lost its owners. Another tab's edit may have gone to the outbox just before,
-      // and `changed` has then left it to the feed.
+      // The feed no longer reaches the list's owners. Another tab's edit may have gone to the
+      // outbox just before. `changed` has then ignored that edit, expecting the feed to bring it.
       if (wasCurrent && !page.isCurrent) await this.#readOutbox()
       this.#cancelCommit ??= this.device.engineLink.clock.schedule(
         commitDelayMs,

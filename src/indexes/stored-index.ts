@@ -5,8 +5,9 @@
  *
  * When Ben renames "apples" to "pears", the feed brings only the new value, and the row for
  * "apples" must still be found and removed. So each entry also has a *listing*, a row that names
- * all its other rows, as a reverse index does. An entry whose rows cannot be stored has a *reread*
- * row in their place. Both kinds sort after all keys (`README.md`). The caller runs one call at a
+ * all its other rows, as a reverse index does. If an entry is unreadable, or an expiry will change
+ * its rows, they are not stored. It has a *reread* row in their place, which makes each visit read
+ * the entry again. Both kinds sort after all keys (`README.md`). The caller runs one call at a
  * time.
  */
 import type { ListChanges } from '../store/api/changes.ts'

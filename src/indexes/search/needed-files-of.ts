@@ -40,7 +40,8 @@ export async function neededFilesOf<Value>(
       'neededFilesOf needs a function, as in neededFilesOf(log, entry => entry.photo).'
     )
   const index = indexOf(collection, {
-    // The index `files:` of 0.10.0 lacks the files of losing values.
+    // The index `files:` of 0.10.0 lacks the files of values that have lost a conflict, so it is
+    // not reused.
     name: `files.2:${name}`,
     version,
     // A page may show any of a codec's concurrent values, and a user may choose a losing value. So

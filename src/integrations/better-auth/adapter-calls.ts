@@ -130,8 +130,9 @@ export function callsOf({
 }
 
 /**
- * If a restore loses a session, its user only logs in again. But a revoked session must stay
- * revoked, so its removal waits for the backup.
+ * True if a write may be answered only once the backup has it. If a restore from the backup loses a
+ * session, its user only logs in again. But a revoked session must stay revoked, so its removal
+ * waits for the backup.
  */
 function mustAwaitBackup(table: string, isRemoval: boolean): boolean {
   if (table === 'session' || table === 'verification') return isRemoval

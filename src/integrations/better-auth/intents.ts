@@ -1,7 +1,8 @@
 /**
- * Intent records, for crash recovery. Before a change, a record says what must be cleaned up after
- * it. No read depends on these records. They only keep a crash from leaving stale index entries, or
- * the passkeys of a deleted user, for ever.
+ * Intent records, for the crash recovery of the Better Auth adapter. Before a row of one of its
+ * tables changes, a record is stored that says what must be cleaned up after it. No read depends on
+ * these records. They only keep a crash from leaving stale index entries, or the passkeys of a
+ * deleted user, for ever.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { accountRemovalMark, signUpMark } from '../../app/keys/removal-keys.ts'
@@ -20,8 +21,9 @@ export interface Intent {
 }
 
 /**
- * The kind of a change, which is its priority on a full server: that refuses a sign-up first, and a
- * removal last.
+ * The kind of a change, which is its priority. A server whose disk fills up refuses sign-ups first,
+ * and removals last. It tells them apart by `signUpMark` in the record's key, and by
+ * `accountRemovalMark` at the end of its value.
  */
 export type Purpose = 'sign-up' | 'change' | 'removal'
 

@@ -91,7 +91,10 @@ export class Register {
   readonly #key: Key
   readonly #isRemoval: boolean
 
-  /** The writes of a removal may use the last reserve of a full server. */
+  /**
+   * With `isRemoval`, each write is marked, so that a full server lets it use the last of its
+   * reserved space.
+   */
   constructor(store: Store, key: Key, isRemoval = false) {
     this.#store = store
     this.#key = key
@@ -138,7 +141,8 @@ export class Register {
 
   /**
    * Lets the proposer who has outbid this one finish. A busy back end begins each change with the
-   * shortest backoff, so it would win every duel, and starve the others.
+   * shortest backoff. Without this wait, it would always outbid the other back ends, and starve
+   * them.
    */
   #yieldTo(rival: Ballot): Promise<void> {
     return this.#pollUntil(
@@ -173,8 +177,9 @@ export class Register {
         read: async () => (lastReading = await this.#read()),
         write: (state, context) => this.#write(state as RowState, context),
         beforeRetry: () => this.#yieldTo(lastReading.state.promised),
-        // Rivals who yield to one change go on together, and read the same promise. Of these, the
-        // one who has lost most rounds bids highest. Otherwise the lowest author would lose each tie.
+        // Ada's and Ben's servers both wait for a third proposer, go on together, and read the same
+        // promise. The one that has lost more rounds then bids higher. Otherwise both would bid the
+        // same round, and the one with the lower author id would lose every time.
         ballotAbove: ([round], roundsLost) => [
           round + 1 + roundsLost,
           authorOf(author, environment) + toHex(environment.randomBytes(2))

@@ -38,7 +38,10 @@ export interface Store {
   readonly environment: Environment
   /** Which of the app's sets of accounts this is. */
   readonly name: string
-  /** True for the read-only view of a machine in island mode, which asks only its own replica. */
+  /**
+   * True for the read-only view of a server that is cut off from the others (island mode). It asks
+   * only its own replica.
+   */
   readonly isLocal?: boolean
 }
 

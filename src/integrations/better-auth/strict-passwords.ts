@@ -72,7 +72,9 @@ async function revokeEarlierAccess(
 
 /**
  * Checks the password again after a login, if it has changed lately. A reset writes the password
- * and then ends the logins. A login does the reverse, so one of the two sees the other.
+ * and then ends the logins. A login stores its session, and then reads the password here. So if Eve
+ * logs in with the old password while Ada resets it, either the reset ends Eve's session, or this
+ * check sees the new password.
  */
 const afterLogin = createAuthMiddleware(async ({ context, body }) => {
   const { newSession, internalAdapter } = context

@@ -127,7 +127,8 @@ export class Tables {
       this.#write(table, row.id, purpose, old => old ?? stored)
     )
     if (before !== undefined) throw uniqueViolation(table, ['id'])
-    // The parent of a sign-up's row comes after it, and an orphan that expires goes by itself.
+    // Two kinds of rows skip the check of their foreign keys. A sign-up writes its row before the
+    // user to whom it refers. And a row with an expiry is deleted by itself, even as an orphan.
     const needsParentsNow = needsUser === undefined && stored.expiresAtMs === undefined
     if (needsParentsNow) await this.#mustHaveParents(table, row)
   }

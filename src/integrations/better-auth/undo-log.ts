@@ -59,8 +59,8 @@ export class UndoLog {
         reverted(row, before, after, increments)
       )
     else if (after) await this.#tables.remove(table, after.id, [])
-    // A removed session or link is not put back. A password reset may have ended all of them
-    // meanwhile, and has not seen this one.
+    // A removed session or mailed link is not put back. A password reset may have ended all of the
+    // user's sessions and links meanwhile. It could not see this one, which would outlive it.
     else if (before && table !== 'session' && table !== 'verification')
       await this.#tables.insert(table, before)
   }

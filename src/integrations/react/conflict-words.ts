@@ -1,4 +1,4 @@
-/** All that a review of conflicts says. */
+/** The English texts of the screen on which a user chooses between concurrent edits. */
 
 /** The texts of `ConflictReview`. A text that has a variable part is a function. */
 export interface ConflictWords {

@@ -284,8 +284,9 @@ function isRead({ isKnown, error }: Read): boolean {
 }
 
 /**
- * React forgets the state of a component that suspends before it mounts. So its watch waits here,
- * by peer and name.
+ * React forgets the state of a component that suspends before it mounts. So the subscription that
+ * makes its first read is kept here, by peer and by the name of what it reads, where the next
+ * render finds it.
  */
 const firstReads = new WeakMap<object, Map<string, unknown>>()
 /**

@@ -1,9 +1,9 @@
 /**
  * Reference-counted peers that the components of this page share, by cluster and storage.
  *
- * A `ticket` function usually uses the current login. So a peer may call one only while a component
- * uses that peer: after an account switch, the peer of the former user would get the ticket of the
- * next.
+ * The option `ticket` can be a function that fetches an access token for whoever is logged in now.
+ * A peer may call that function only while a component uses that peer. Otherwise, if Ada logs out
+ * and Ben logs in, her unused peer would get his ticket.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
@@ -24,8 +24,8 @@ const lingerMs = 1000
 const sendingMsMax = 10_000
 
 /**
- * A key that nobody writes. No call has failed for it, so its sync state says only whether the
- * peer's replica has been given to a server.
+ * A key that nobody writes. The sync state of the whole peer also reflects failed calls. No call
+ * has failed for this key, so its state says only whether a server has the peer's replica.
  */
 const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
 

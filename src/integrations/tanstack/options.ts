@@ -137,8 +137,9 @@ function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
   const writtenTables = [...new Set(mutations.map(([table]) => table))]
   const earlierWrites = writtenTables.flatMap(({ lastWrite }) => lastWrite ?? [])
   // TanStack DB holds other people's changes back while any transaction of a table is open. If each
-  // letter that a user types waited for the owners, one would always be open. So a transaction that
-  // overlaps an earlier one waits only for this device's disk.
+  // letter that a user types waited for the key's owners, some transaction would always be open,
+  // and she would see nobody else's changes. So a transaction that overlaps an earlier one waits
+  // only for this device's disk.
   const until = earlierWrites.length > 0 ? 'saved here' : undefined
   sendBeforeStop(peer)
   const write = async (): Promise<void> => {

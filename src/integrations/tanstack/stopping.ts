@@ -1,7 +1,7 @@
 /**
- * Flushes the outbox before the peer stops. A transaction can settle before a server has it
- * (`options.ts`). A script that awaits its transactions and stops would lose those rows, so the
- * stop sends them first.
+ * Flushes the outbox before the peer stops. A transaction of TanStack DB can settle before a server
+ * has it (`options.ts`). A script that awaits its transactions and stops would lose those rows, so
+ * the stop sends them first.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'

@@ -22,8 +22,8 @@ interface RunDependencies {
 }
 
 /**
- * TanStack DB runs its queries within a commit. From 512 changes on, it also sorts all its keys
- * again.
+ * Commits are kept small, because TanStack DB runs its queries within a commit. From 512 changes in
+ * one commit on, it also sorts all its keys again.
  */
 const commitChangesMax = 250
 /** Time slicing: after this time the run yields, so that the page can render and take input. */
@@ -53,7 +53,8 @@ export class SyncRun {
     this.#sink = sink
     this.#dependencies = dependencies
     // A query that was rendered lazily starts its collection first, and listens to its status
-    // afterwards. It would stay "not ready" for ever.
+    // afterwards. If the status were set right now, the query would miss that, and stay "not ready"
+    // for ever.
     queueMicrotask(() => {
       this.#isStarting = false
       this.#flush()

@@ -21,8 +21,8 @@ import type { Reader } from './reader.ts'
 import { merged, stateAfter } from './updates.ts'
 
 /**
- * A few records are worth a compaction if they have this many bytes beside the largest. They are
- * often copies of the whole document.
+ * Even a few records are worth a compaction if they have this many bytes, not counting the largest
+ * of them. Such records are often copies of the whole document.
  */
 const dueBytes = 256 * 1024
 /** Records up to this size are always compacted. */
@@ -33,11 +33,14 @@ const smallBytes = 1024
  */
 const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
 const deletesAtOnce = 128
-/** How often a sync that has ended polls whether its writes are sent, at the shortest wait. */
+/**
+ * After the sync has ended, a compaction checks this many times whether its writes are sent, with
+ * `waitMs.shortest` between the checks.
+ */
 const pollsAfterEnd = 20
 
 export interface CompactorEvents {
-  /** True if the records are the owners', and a snapshot of this sync would count. */
+  /** True if the reader is up to date with the owners, and a snapshot written now would count. */
   readonly mayCompact: () => boolean
   readonly freedSpace: () => void
 }
@@ -166,8 +169,9 @@ export class Compactor {
         ? stateAfter([...keyValues, ...updates], doc)
         : merged(updates)
     const replaced = await this.#store(items.itemsOf(snapshot, generationOf(records) + 1), chosen)
-    // The snapshot counts only with its edition, whose write of the key may still be on this
-    // device.
+    // Readers use the snapshot only if the document's key lists the snapshot's *edition*, the
+    // number that tells this document from a deleted one. The write of the key that lists it may
+    // still be only on this device, so nothing is deleted until that write is sent.
     if (replaced === undefined || !(await this.#waitUntilSent(key)) || !this.#mayCompact())
       return false
     this.#deletedVersions = new Set([...chosen, ...leftovers].map(({ version }) => version))

@@ -46,8 +46,9 @@ export class Edits {
   #stopFollowing: (() => void) | undefined
   /**
    * Whether the key must be renewed to protect edits that cannot be sent. It is `'due'` until that
-   * write, and `'done'` after it. It is `'seen'` if a member has left since: she has seen the
-   * write, so her delete may cover it, and it protects no later edit.
+   * write, and `'done'` after it. It is `'seen'` if a member has gone offline since. Ben has got
+   * Ann's renewal before he left, so a delete that he makes now supersedes it, and her next edit
+   * needs another renewal.
    */
   #renewal: 'due' | 'done' | 'seen' = 'due'
   #wasCurrent = false
@@ -75,8 +76,8 @@ export class Edits {
 
   /**
    * True if the `Doc` has edits that the log has lost, so that no reader could apply a new edit on
-   * top of them. That happens offline too: a leading tab shows its edit to the others, and crashes
-   * before it has stored it.
+   * top of them. That happens offline too: the tab that runs the peer shows its edit to the other
+   * tabs, and crashes before it has stored it.
    */
   get #buildsOnLostEdits(): boolean {
     const { failures } = this.#dependencies

@@ -9,7 +9,10 @@ import { pause } from '../../store/support/pause.ts'
 import type { DocDependencies } from './dependencies.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 
-/** As long as a put waits for the owners by default, before it resolves from the disk. */
+/**
+ * How long `answered` waits. A put waits as long for the owners by default, and then resolves
+ * because the device's disk has it.
+ */
 const answerWaitMs = 2500
 const pollMs = 50
 

@@ -252,7 +252,8 @@ export class Reader {
   #updateLoaded(): void {
     if (this.isLoaded) return
     const { key, log } = this.#shown
-    // Owners that have never received the log cannot call it whole, and have no more to give.
+    // An answer from the owners counts even without `isWhole`. Owners that have never received the
+    // log cannot say that it is whole, but waiting would bring nothing more from them.
     const hasWholeLog = log?.isWhole === true || log?.from === 'owners'
     const hasCachedPart = [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty)
     if (key?.isWhole === true && hasWholeLog) this.isLoaded = true

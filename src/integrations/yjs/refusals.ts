@@ -1,9 +1,9 @@
 /**
  * Follows the writes of a document that the owners have refused. They wait in `peer.refused()`.
  *
- * A `Doc` cannot take an edit back, and its later edits build on it. If the application discards
- * such a write, those would be stored and yet never be shown to anybody. So when a refusal has
- * ended in whatever way, a `Doc` that has the edit is saved whole.
+ * A `Doc` cannot take an edit back, and its later edits build on it. If the application discards a
+ * refused write, the later edits would be stored, and yet nobody else could apply them. So when a
+ * refusal has ended in whatever way, a `Doc` that has the edit is saved whole.
  *
  * A document is stored as a log of items (`log-items.ts`). An item of generation 0 holds edits, and
  * one of a higher generation holds a snapshot.

@@ -69,7 +69,10 @@ export class Rescue {
     this.#scheduled = undefined
   }
 
-  /** Reads the log anew, because its watch lags, and ends when the editor closes. */
+  /**
+   * Reads the log anew. The reader's watch would not do: it lags, and it ends when the editor
+   * closes.
+   */
   async #check(editions: Editions): Promise<void> {
     const { peer, log } = this.#dependencies
     const items: RangeEntry[] = []

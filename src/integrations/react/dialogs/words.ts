@@ -1,4 +1,7 @@
-/** All that the dialogs say. Many sentences tell the user whom to trust, or what she would lose. */
+/**
+ * The English texts of a group's ready-made dialogs, such as those for inviting and sharing. Many
+ * sentences tell the user whom to trust, or what she would lose.
+ */
 import type { Role } from '../../../groups/api/people.ts'
 import { conflictWords } from '../conflict-words.ts'
 import type { GroupStatus } from '../group-status.ts'
