@@ -59,7 +59,7 @@ const deleteMsPerKey = 30
 const deletesMax = 1000
 /** A page of a listing has 1,000 keys of at most 1,024 bytes. */
 const answerBytesMax = 4 * 2 ** 20
-/** Transient errors, which say nothing about the key's permissions. */
+/** Transient errors, which say nothing about what the credentials allow. */
 const transientCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
 /** The credentials have expired, or were rotated. */
 const staleKeyCodes =
@@ -134,9 +134,9 @@ export class S3Bucket {
 
   /**
    * Finds an object's size by asking for its first byte. That costs as much as `HEAD` and a tenth
-   * of a listing, and unlike `HEAD` its answers have a recognisable format. After any other answer
-   * a listing decides, which also names an error. `acceptsWholeObject` accepts the whole object as
-   * an answer.
+   * of a listing, and unlike `HEAD` its answers have a recognisable format. If the answer has
+   * another format, a listing of the key decides, or throws S3's error. With `acceptsWholeObject`,
+   * a server that ignores the range and sends the whole object is believed too.
    */
   async #sizeOf(key: string, acceptsWholeObject: boolean): Promise<number | undefined> {
     const request = { headers: { range: 'bytes=0-0' } }
@@ -159,7 +159,7 @@ export class S3Bucket {
 
   /**
    * The elements of the unfinished multipart uploads whose keys begin with `prefix`. `undefined` if
-   * the key or the server does not allow such a listing.
+   * the credentials or the server do not allow such a listing.
    */
   async uploads(prefix: string): Promise<XmlElement[] | undefined> {
     const { root, folder } = await this.#knownLocation()
@@ -179,7 +179,8 @@ export class S3Bucket {
   async delete(key: string): Promise<void> {
     const answer = await this.send('DELETE', key)
     if (answer.status === 204) return
-    // Some servers answer 200 or 404, as a proxy may too.
+    // Some servers answer a delete with 200 or 404. A proxy may do so without deleting anything, so
+    // these answers count only if the object is gone.
     if (![200, 404].includes(answer.status) || (await this.has(key))) throw unexpected(answer)
   }
 

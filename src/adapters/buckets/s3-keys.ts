@@ -1,6 +1,7 @@
 /**
- * Caches and refreshes the credentials that sign requests to S3. Those of a role rotate every few
- * hours.
+ * Caches and refreshes the credentials that sign requests to S3. Those of an IAM role rotate every
+ * few hours. In this file a *key* is such a set of credentials, and the *provider* is the function
+ * that gives the current ones.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 

@@ -32,7 +32,10 @@ export function textOf(parent: XmlElement, tag: string): string | undefined {
   return elementsOf(parent, tag)[0]?.text
 }
 
-/** A file without a time is taken for new, so that no sweep deletes it. */
+/**
+ * The time in the child with this tag. An object without a valid time counts as stored just now, so
+ * that no cleanup of old objects deletes it.
+ */
 export function timeOf(parent: XmlElement, tag: string): number {
   return Date.parse(textOf(parent, tag) ?? '') || Date.now()
 }

@@ -34,7 +34,8 @@ export async function atomicWrite(
   }: AtomicWriteOptions = {}
 ): Promise<void> {
   try {
-    // A stream that opens the draft itself could do so after a refused body has had it deleted.
+    // The draft is opened before `content` is read. A write stream that opened it by itself might
+    // do so only after `content` has failed and `finally` has run, and the draft would stay.
     await writeAndClose(await open(draft, 'wx', mode), content)
     await publish(draft, target)
     await syncFolder(dirname(target))

@@ -6,7 +6,7 @@
  *   flush (see group-commit.ts). On macOS the engine calls `fsync`, which leaves the data in the
  *   drive's cache: a power cut can lose the last writes there.
  * - The operating system's file lock keeps other processes out and goes away with its process,
- *   however that ends; within the process, the claim of storage-folder.ts does.
+ *   however that ends; a second opener within the same process is refused by storage-folder.ts.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller
  *   overwrites it the damaged bytes are kept aside in the same folder.
  * - After a failed write the engine is closed and opened again before anything else is written:
@@ -18,8 +18,9 @@
  * - A folder that is deleted or unmounted while it is open takes no further write:
  *   `ERR_STORE_EVICTED`. Opened again, the storage starts empty, unless its disk is missing.
  *
- * It can tell a copy of its files from the original, but not a snapshot of the whole disk, nor how
- * old either is. The store above finds that out from other peers.
+ * The storage notices when it runs on a copy of its files, such as a restored backup (`mayBeCopy`).
+ * It does not notice a restored snapshot of the whole disk, and cannot tell how old a copy or a
+ * snapshot is. The store above finds that out from other peers.
  */
 import { join, resolve } from 'node:path'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
@@ -401,7 +402,7 @@ class FilesystemStorage implements Storage {
     ) {
       try {
         const engine = await this.#healthyEngine()
-        // The plan's total does not hold if rows were lost.
+        // If reopening has lost rows, the byte total that the plan would store is wrong.
         if (this.#recovered > recoveredBefore) break
         await this.#reserve.beforeCommit(engine)
         return await this.#apply(engine, plan)

@@ -94,7 +94,8 @@ export class GarbageCompactor {
 
   /** Call after each commit, also a refused one: less garbage is worth it on a full disk. */
   check(): void {
-    // The policies also differ at the start and after a failed review, so both bring a review.
+    // A change of policy makes a review due. `#lastReviewPolicy` is `undefined` at the start and
+    // after a failed review, so a review is due then too.
     const isDue =
       this.#unreviewedBytes >= reviewAfterBytes || this.#lastReviewPolicy !== this.#policy
     if (isDue && !this.#isRunning && !this.#stopped.signal.aborted) void this.#review()
@@ -145,7 +146,8 @@ export class GarbageCompactor {
     try {
       const located = await this.#locate(samples)
       const { rewrittenPerFreed } = this.#policy
-      // A few samples prove little, so the estimate must exceed the cost by their weight.
+      // A few samples prove little, so a range must have four samples' worth of garbage more than
+      // would pay for its compaction.
       const marginBytes = 4 * stepBytes * rewrittenPerFreed
       const fixedBytes = Math.min(overheadBytes, await this.#tableBytes()) + marginBytes
       for (const [from, to] of worthwhileRanges(located, rewrittenPerFreed, fixedBytes)) {

@@ -1,6 +1,7 @@
 /**
- * The clean-shutdown marker, which records the log lengths when a database is closed. Without it, a
- * log that was truncated later looks like one that a crash left.
+ * The clean-shutdown marker, which records the log lengths when a database is closed. The logs are
+ * LevelDB's write-ahead logs. Without the marker, a log that has lost acknowledged commits from its
+ * end would look like one whose last write a crash has cut short, which is harmless.
  *
  * LevelDB never writes to a log again after it was closed, so an old marker stays true and need not
  * be removed. A missing or damaged marker is ignored.

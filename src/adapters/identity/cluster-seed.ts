@@ -16,8 +16,9 @@ export type Scrypt = (password: string, salt: string, options: typeof cost) => P
 /**
  * A person may have made the secret up, so scrypt stretches it. The exception is the secret of an
  * invite, after which its cluster is named. `createInvite` gives it 125 random bits, for which
- * HKDF-Extract (RFC 5869) is enough. No call names a cluster after a secret of the caller's choice:
- * that takes a link whose checksum was computed by hand.
+ * HKDF-Extract (RFC 5869) is enough. A weak secret does not take this fast path by accident,
+ * because no call names a cluster after a secret that the caller chose. She would have to build
+ * such a link herself, with its checksum.
  *
  * Spaces around the secret do not count.
  */

@@ -55,7 +55,8 @@ export const SMALL_ROW_BYTES_MAX = 2048
  * How a commit is fenced, so that it fails if another opener has taken over:
  *
  * - `key`: by a unique key ({@link passFence}). That nearly doubles the time of a commit.
- * - `seal`: the new opener has taken the number of the next log entry.
+ * - `seal`: by the log. A new opener *seals* the log: it adds an empty entry under the next number.
+ *   The old opener's commit adds its entry under that same number, and so fails.
  * - `epoch`: the commit waits to read the stored epoch, which needs no free space.
  */
 type Fence = 'key' | 'seal' | 'epoch'
@@ -158,7 +159,8 @@ export class IndexedDbDatabase {
         options.logReader ?? new LogReader(),
         acquired.sealed
       )
-      // Only a peer that starts asks whether rows were lost.
+      // A peer asks whether rows were lost only when it starts. An opener that merely reconnects
+      // would go on without noticing the loss, so it gets an error.
       if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
       database = new IndexedDbDatabase(connection, options.name, acquired, recovered)
       return database
@@ -274,7 +276,8 @@ export class IndexedDbDatabase {
   /** Takes the next step of a checkpoint. It must not overlap with a commit. */
   async shortenLog(total: number): Promise<void> {
     if (!this.#log.isInCheckpoint) {
-      // A checkpoint leaves the last entry, which may have hundreds of rows.
+      // A checkpoint never deletes the log's last entry, which may have hundreds of rows. So an
+      // empty entry is appended first.
       await this.#apply({ rows: [], large: [], total, hasSpace: true })
       this.#log.beginCheckpoint()
     }

@@ -109,11 +109,20 @@ export function indexedDbStorage(name: string, options: IndexedDbStorageOptions 
 interface LockHolder {
   /** Aborts when the lock is lost. */
   readonly lease: AbortSignal
-  /** The last opener was a tab of this same run of the browser, so the log cannot be torn. */
+  /**
+   * The last opener was a tab of this same run of the browser, so no crash can have torn Chromium's
+   * own log (`chromium-log.ts`).
+   */
   readonly isTakeover: boolean
-  /** The log reader that the page's early reads have used. */
+  /**
+   * The reader of the write-ahead log that the page has used for its *early reads*, which are those
+   * before any tab runs the peer.
+   */
   readonly logReader?: LogReader
-  /** With a clock, pauses in the writes keep the log short, for the early reads of the next page. */
+  /**
+   * With a clock, the storage runs checkpoints while nobody writes. They keep the write-ahead log
+   * short, which speeds up the early reads after the next page load.
+   */
   readonly clock?: Pick<Clock, 'schedule'>
 }
 

@@ -10,8 +10,8 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32c } from '../rows/row-checksum.ts'
 
 /**
- * The text of a key, and its row as stored. Only the log has keys without a row: those have none in
- * a page any more.
+ * A key as a string (`toMapKey`), and its row as stored. Only the log has keys without a row. Such
+ * an entry says that the key's row in a page, if there is one, no longer counts.
  */
 export type PackedRow = readonly [text: string, row: Uint8Array | undefined]
 

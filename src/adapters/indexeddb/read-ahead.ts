@@ -1,6 +1,7 @@
 /**
- * Read-ahead for many keys in ascending order, as a transfer reads them. Such keys mostly share a few
- * pages, and a read would fetch its page for each of them.
+ * Read-ahead for many keys in ascending order, as a transfer of copies to another peer reads them.
+ * Small rows are stored in *pages*, which are IndexedDB records of many sorted rows. Such keys
+ * mostly share a few pages, and without read-ahead each key would fetch its page again.
  */
 import { compareBytes } from '../../dynamo/core/bytes/bytes.ts'
 

@@ -14,7 +14,11 @@ import { numbered } from './tab-storage.ts'
 /**
  * The storages of all tabs that ever had one of this name, from the tab with the number `first` on.
  * Those of tabs that are open are refused with `ERR_STORE_LOCKED`, at once unless `lockWaitMs` is
- * given. Only a sign-out waits, and it must not lose its storages halfway.
+ * given.
+ *
+ * Without `lockWaitMs` the storages are *borrowed*: they give up their locks if this tab is frozen.
+ * Only a sign-out gives `lockWaitMs`. It must not lose its storages halfway, so it gets ordinary
+ * ones.
  */
 export async function storagesOfTabs(
   name: string,

@@ -49,8 +49,8 @@ interface Checkpoint {
    */
   readonly lastEntry: number
   /**
-   * True when it must end before the next commit. Otherwise short visits could begin it again and
-   * again, while the log grows.
+   * True when it must end before the next commit. Otherwise a user who always closes the tab soon
+   * would begin a checkpoint at each visit and never finish one, while the log grows.
    */
   readonly isOverdue: boolean
 }
@@ -199,8 +199,9 @@ export class WriteAheadLog {
 }
 
 /**
- * Fences the previous opener of the database: adds an empty entry under the next number, so that
- * the opener's next append fails. Returns the entry that was the last.
+ * Fences the previous *opener*, which is the tab that had the database open before: adds an empty
+ * entry under the next number, so that the opener's next append fails. Returns the entry that was
+ * the last.
  */
 export async function seal(log: IDBObjectStore): Promise<LogRecord> {
   const last = await resultOf(log.openCursor(null, 'prev'))

@@ -27,8 +27,9 @@ export const FrameKind = {
   /** Heartbeat request. No body. */
   ping: 5,
   /**
-   * Heartbeat reply. No body. Between `hello` and `admit` it offers to pace the lanes: earlier
-   * releases ignore it there, while they refuse a hello with a new field.
+   * Heartbeat reply. No body. Between `hello` and `admit` it instead offers *pacing*, which is a
+   * congestion window for each stream. The offer is not a field of the hello, because earlier
+   * releases would refuse a new field, while they ignore a pong there.
    */
   pong: 6,
   /** Announces a clean close. No body. The last frame of its direction. */
@@ -48,7 +49,8 @@ export const FrameKind = {
 export const frameHeaderBytes = 5
 
 /**
- * Protocol names of the two lanes. The number is the major version: peers of another major do not
- * find each other's lanes.
+ * Protocol names of the two *lanes*, which are a connection's streams for requests and for bulk
+ * transfers. The number is the major version: peers of another major do not find each other's
+ * lanes.
  */
 export const laneProtocols = { request: '/dynamesh/request/1', bulk: '/dynamesh/bulk/1' } as const

@@ -153,8 +153,10 @@ class MemberMesh implements Mesh {
   }
 
   /**
-   * Only WebRTC is paced, and direct connections in a cluster with relays. Circuits share the
-   * window of their socket, and a ring of servers has fast links.
+   * A *paced* connection has a congestion window for each of its streams, so that it does not flood
+   * a slow link. WebRTC connections are paced, and in a cluster with relays so are the other direct
+   * ones. A circuit needs no window of its own, because its socket to the relay has one, and a ring
+   * of servers has fast links.
    */
   pacingOf({ relayed, transport }: ConnectionInfo): PacedWindowFactory | undefined {
     if (relayed || (transport !== 'webrtc' && this.rendezvous === undefined)) return undefined

@@ -1,6 +1,7 @@
 /**
  * A server's libp2p circuit relay, patched so that a reservation lasts exactly as long as its peer
- * is connected.
+ * is connected. A *reservation* is a peer's slot at the relay, which lets others dial that peer
+ * through it.
  *
  * libp2p's own reservations go by timers. One is never freed at a disconnect, so closed tabs fill
  * all slots. A renewal does not cancel the timer of the one before, which ends every relayed

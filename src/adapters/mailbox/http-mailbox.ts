@@ -123,7 +123,9 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
         pauseMsMax: 1.5 * longPollHeartbeatMs,
         signal
       }
-      // After a change of network the heartbeats stop. The caller then lists the mailbox.
+      // This is a long poll, during which the relay sends heartbeats. After a change of network
+      // they stop, and the request stalls. That is no error: the wait ends, and the caller lists
+      // the mailbox.
       const answer = await askUnlessStalled(request)
       if (answer !== undefined && answer.status !== statuses.waited) throw refusalIn(answer)
     },

@@ -116,7 +116,7 @@ export class FairQueue {
     const { window } = this
     while (this.#backlogs.size > 0 && window.admit(this.#options.clock.monotonicMs())) {
       const backlog = this.#takeNextBacklog()
-      // A ping ahead of a burst measures the base round trip.
+      // A ping ahead of a burst measures the round trip while nothing is queued on the link.
       if (window.isIdle && backlog.bytes > window.stepBytes) this.ping()
       this.#sendChunk(backlog)
       if (window.isPingDue) this.ping()

@@ -5,8 +5,10 @@ let channel: MessageChannel | undefined
 
 /**
  * Lets a page draw between two steps, which together would hold it for over 50 ms. Unlike with
- * `afterTurn`, each caller goes on in a task of its own. jsdom draws nothing, and the channel would
- * keep its process alive.
+ * `afterTurn`, each caller goes on in a task of its own.
+ *
+ * Where there is no IndexedDB, as in jsdom, it resolves at once. jsdom draws nothing, and the open
+ * `MessageChannel` would keep its process alive.
  */
 export async function nextTask(): Promise<void> {
   if (!('indexedDB' in globalThis)) return

@@ -3,8 +3,9 @@
  * the outcome is known.
  *
  * LevelDB can rebuild a database from any tables and logs, but it works in place and does not
- * notice missing data. So it runs on hard links in a scratch folder, numbered above all files in
- * use. A damaged file is replaced there by a log of its intact rows. The result is counted, then
+ * notice missing data. So it runs in a scratch folder, on hard links to the files. The links get
+ * higher numbers than all files in use, so that the repaired files can later lie beside the old
+ * ones. A damaged file is replaced there by a log of its intact rows. The result is counted, then
  * activated by changing one file, `CURRENT`. LevelDB deletes the old files at the next open.
  *
  * A hard link to the lock file keeps other processes out meanwhile: the lock is on the file, not on
@@ -113,7 +114,8 @@ export class LevelRepair {
       const count = await engine.count()
       const { isIncomplete } = this.files
       const total = engine.totalIfKnown()
-      // With the old total, the next repair would miss the same rows again.
+      // This stores the counted bytes as the new total. With the old total, the next repair would
+      // report the same rows as missing again.
       await engine.commit([], count.bytes, [])
       await engine.writeRepairMarker()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)

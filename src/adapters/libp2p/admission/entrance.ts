@@ -9,8 +9,9 @@ import type { PendingConnection, PendingConnections } from './pending-connection
 import type { Entrance, EntranceOptions } from '../transport-set.ts'
 
 /**
- * How long the list of peers mentions a missing Upgrade header. A device tries again well within
- * it.
+ * A misconfigured proxy drops the Upgrade header of WebSockets, and a page cannot see why its
+ * socket failed. So for this long after such a request, the *list of peers* (`dynamesh.json`, which
+ * a device fetches before it dials) reports the fault. A device tries again well within this time.
  */
 const missedUpgradeMs = 120_000
 

@@ -119,9 +119,10 @@ function withListeners(
 }
 
 /**
- * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for
- * no handshake permit and may not become WebSockets. Every client asks before it reconnects, and
- * many clients would otherwise come back no faster than unauthenticated peers may make handshakes.
+ * Sockets that began by asking for the list of peers, `dynamesh.json`. That needs no cryptography,
+ * so they skip the rate limit of handshakes. In return they may not become WebSockets. Every client
+ * fetches the list before it reconnects, so after a restart that limit would slow down the return
+ * of all clients.
  */
 const listReaders = new WeakSet<Duplex>()
 

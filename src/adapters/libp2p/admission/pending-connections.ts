@@ -126,8 +126,8 @@ export class PendingConnections {
   }
 
   /**
-   * Frees the slot of an admitted peer. Its handshake is refunded, so clients that reconnect
-   * together after a restart are not rate-limited.
+   * Frees the slot of an admitted peer. The rate limit gets the permit of its handshake back, so
+   * clients that reconnect together after a restart are not rate-limited.
    */
   admitted(address: string, port: number, peer?: string): void {
     const slots = this.#slotsAt(address, port)
@@ -235,7 +235,8 @@ export class PendingConnections {
     const queued = unknown.filter(([, slots]) =>
       [...slots].some(({ isHandshaking }) => !isHandshaking)
     )
-    // If nearly all were spared, each newcomer would be evicted at once.
+    // If the spared addresses could hold nearly all slots, a newcomer would be the only candidate,
+    // and be evicted at once.
     const holdsMajority = (hosts: typeof all): boolean =>
       hosts.reduce((sum, [, slots]) => sum + slots.size, 0) > strangersMax / 2
     const candidates = [queued, unknown].find(holdsMajority) ?? all

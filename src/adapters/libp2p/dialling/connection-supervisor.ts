@@ -3,8 +3,9 @@
  *
  * A *target* is a peer, or an address whose peer is not known yet. A target without a connection is
  * redialled with backoff and jitter. A target on a worse transport than its addresses allow is
- * upgraded in the background. Success, a lost connection and the end of a cut reset the backoff. At
- * most `dialsMax` dials run at a time, each with a timeout.
+ * upgraded in the background. Success, a lost connection and the end of a *cut*, in which this peer
+ * is offline on purpose, reset the backoff. At most `dialsMax` dials run at a time, each with a
+ * timeout.
  *
  * Targets come from three sources: the addresses to `join` by, the peers that the store `want`s,
  * and the peers that relays or mDNS `announce`. A target's *reach* is how well it is connected:
@@ -49,7 +50,9 @@ export interface SupervisorOptions {
   /** True when others can dial this peer. */
   isDialable(): boolean
   /**
-   * This end's role in the tries of WebRTC (`backoff.ts`). It is asked for each new connection.
+   * Chooses when this end tries to replace a relayed connection by WebRTC (`backoff.ts`). The
+   * `leader` has dialled that connection and tries first, and the `follower` waits for it. These
+   * words are not about tabs here. It is asked for each new connection.
    * @default 'leader'
    */
   webRtcRole?(peer: PeerId): keyof typeof earlyWebRtcWaitsMs
@@ -352,8 +355,9 @@ export class ConnectionSupervisor {
   }
 
   /**
-   * Upgrades get half of the slots. Where UDP is blocked they all time out, and must not delay the
-   * dial of a server.
+   * An *upgrade* is a dial to a connected peer, for a better transport. It may begin only while
+   * fewer than half of `dialsMax` dials run. Where UDP is blocked, upgrades to WebRTC all time out,
+   * and must not delay the dial of a server.
    */
   #hasSlot(target: Target): boolean {
     return this.#runningDials < dialsMax / 2 || this.#reach(target) === 'not'

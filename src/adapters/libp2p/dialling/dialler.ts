@@ -421,7 +421,9 @@ export class Dialler {
 
   /** A dial through a connected relay opens no new socket, so it needs no budget. */
   #mayDialAgain({ text, multiaddr, relay }: ParsedAddress): boolean {
-    // Dials of a server's former identity must not use up the budget of its new one.
+    // The budget counts dials by host and port. Say that a server has come back there with a new
+    // peer id: the failed dials of its former id must not block the new one. So the addresses that
+    // come from a URL to join by need no budget.
     if (this.#allListed().includes(text) || this.#isFrontAddress(text)) return true
     if (relay !== undefined && this.#context.isConnected(relay)) return true
     const [host, port] = endpointOf(multiaddr)

@@ -1,6 +1,7 @@
 /**
- * Picks the on-demand connections to close: idle ones, and the least recently used when slots run
- * short.
+ * Picks the connections to close among those to *distant* peers, which are dialled only when a
+ * message is sent to them. It picks the idle ones, and the least recently used when this peer nears
+ * its limit of connections.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { distantIdleMs } from '../../../dynamo/core/limits.ts'

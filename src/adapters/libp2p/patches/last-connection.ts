@@ -11,7 +11,10 @@ interface StreamQueue {
   readonly outboundInflightQueue: { push(entry: { readonly peerId: PeerId }): unknown }
 }
 
-/** Gives the loop an entry without a connection. It skips that entry, as `self` is no peer of it. */
+/**
+ * Gives the loop an entry without a connection, which overwrites those variables. Gossipsub then
+ * skips the entry, because it names this peer itself, which is not among the connected peers.
+ */
 export function releaseLastConnection(gossip: GossipSub, self: PeerId): void {
   const part = optionalPart<StreamQueue>(optionalMemberParts.gossipQueue, gossip)
   part?.outboundInflightQueue.push({ peerId: self })

@@ -1,9 +1,10 @@
 /**
  * libp2p's WebRTC transport, patched for the diallers of dynamesh 0.10.
  *
- * Both ends close the channel `init`, which only serves the handshake. If the dialled end is first,
- * such a dialler waits for it to open until its timeout. Here the dialled end leaves it to the
- * dialler.
+ * In libp2p, both ends close the data channel `init`, which only serves the handshake. Say that Ada
+ * runs 0.10 and dials Ben. If Ben closes the channel before Ada has seen it open, she waits for it
+ * to open until her dial times out. So with this patch Ben, the dialled end, leaves the closing to
+ * Ada.
  */
 import type { StreamMuxerFactory, Upgrader } from '@libp2p/interface'
 import type { TransportFactory } from '../transport-set.ts'

@@ -25,8 +25,9 @@ export function patchedWebSockets(
   paths: ReadonlyMap<string, string> = new Map(),
   early?: EarlyDial
 ): TransportFactory {
-  // The entrance times handshakes. libp2p's timer would also end a socket that is tunnelled to
-  // another server, since libp2p never sees its upgrade.
+  // libp2p's timeout for handshakes is off, because `../admission/pending-connections.ts` has its
+  // own. libp2p's would also end a socket that is tunnelled to another server, since libp2p never
+  // sees its upgrade.
   const create = webSockets({ inboundHandshakeTimeout: 0 })
   return components => {
     const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))

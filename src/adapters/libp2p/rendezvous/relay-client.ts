@@ -130,7 +130,8 @@ export class RelayClient {
   async #stayConnected(stopped: AbortSignal): Promise<void> {
     while (!stopped.aborted) {
       let obstacle = await this.#attempt(stopped)
-      // The relay may have come back between the WebSocket and the request for its health.
+      // `no-upgrade` means that the WebSocket failed although the health route answered. The relay
+      // may simply have come back between the two, so the first such result gets one more attempt.
       const isNewUpgradeFault =
         obstacle.reason === 'no-upgrade' && this.#obstacle?.reason !== 'no-upgrade'
       if (isNewUpgradeFault && !stopped.aborted) obstacle = await this.#attempt(stopped)

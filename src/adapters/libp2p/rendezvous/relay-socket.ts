@@ -203,7 +203,8 @@ export class RelaySocket {
       case 'refused':
         this.needsTopic = message.needsTopic === true && this.#options.topic === undefined
         // Another socket has registered with this identity. After a reload or a reconnect nobody
-        // reads the old socket any more, so whoever does read this has a duplicate process.
+        // reads the old socket any more, so if this message is read at all, a second process runs
+        // with the same key.
         if (message.message === replacedMessage) this.#options.duplicated()
         // The sentence ends up in terminals, where control characters would act.
         return this.close(refusal(message.message.replace(/[^ -~]/g, '?')))

@@ -95,8 +95,8 @@ export interface SessionOptions {
   readonly afterTurn: LaneOptions['afterTurn']
   readonly events: SessionEvents
   /**
-   * True if the other end is a client. Nothing here waits for one, so sending to it is no reason to
-   * ping it.
+   * True if the other end is a client. This peer never waits for a client's answer, so silence
+   * after a send to a client is no reason to ping it.
    * @default false
    */
   readonly isClient?: () => boolean
@@ -194,8 +194,8 @@ export class Session {
   }
 
   /**
-   * False only if a third-party relay limits the connection. Peers that are connected through any
-   * other relay still need hints and repairs.
+   * False only if a third-party relay limits the connection. Any other relayed connection gets a
+   * bulk lane, because its peers need to exchange hints and repairs too.
    */
   get #allowsBulk(): boolean {
     return this.#connection.limits === undefined

@@ -13,7 +13,10 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 const turnsMax = 4
 /** A lane whose peer does not answer loses its turn after this time. */
 const turnMsMax = 2000
-/** The link is drained this often, because only an empty link tells a longer route from a queue. */
+/**
+ * The link is drained this often. A round trip grows both when packets queue and when the route
+ * gets longer, and only a measurement on an empty link shows which it is.
+ */
 const drainEveryMs = 10_000
 
 /** The function that makes a waiting lane ask again. It also identifies that lane. */
