@@ -4,8 +4,8 @@
  * answer. Any number of back ends may do that at once, and may be killed at any point.
  *
  * The agreed decision names its *runner*, the one back end that may call `apply`. Another one puts
- * its own name there only when the runner has left the group, has overrun its time, or has released
- * the action.
+ * its own name there only when the runner has left the group of running back ends, has overrun its
+ * time, or has released the action.
  *
  * `complete` is the main path: `#agree`, then `#carryOut`, then `#answer`.
  *
@@ -185,8 +185,8 @@ export class ActionRun implements Attempt {
       if (dependencies.stuck.isAbandoned(this.name)) return abandoned
       return this.#asRunner((ownDecision ??= await decide(this, rounds)))
     })
-    // The runner may have answered the action just now, and a modified client can send an answered
-    // action again.
+    // An action with an earlier decision may have its answer already: the runner may have answered
+    // it just now, or a modified client may have sent an answered action again.
     if (wasAgreed && (await this.#hasAnswer())) return 'answered by another'
     if (decision.refusal !== undefined || decision.isDone === true) return { decision }
     if (decision.runner?.id !== dependencies.group.id) return this.#leaveToRunner(decision)
@@ -213,8 +213,9 @@ export class ActionRun implements Attempt {
     if (decision.refusal !== undefined) return { ...decision, changed: [] }
     if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
     if (decision.isDone === true) return { changed: [] }
-    // The decision must be in the backup before any effect. Otherwise a mail could name an invoice
-    // that a restored back end would decide anew.
+    // If the servers have a continuous backup, the decision must be in it before any effect. Say
+    // that `decide` picks invoice number 17, and `apply` mails it to Ada. If the servers were then
+    // restored without that decision, `decide` would run again, and might pick another number.
     await inBackup
     const steps = this.#stepsOf(decision)
     try {
@@ -359,7 +360,9 @@ export class ActionRun implements Attempt {
     const { peer, signal } = this.dependencies
     const key = [answersList(this.sender.name), this.action.id] as const
     const options = { ...majorityOf(peer).write, signal }
-    // If the answer itself is lost, a restored back end finds all steps done, and gives it again.
+    // The action's effects must be in the continuous backup before the device sees the answer. The
+    // answer itself need not be: if a restore loses it, a back end finds all steps done, and
+    // answers again.
     await backedUp(peer)
     const { context } = await peer.put(key, null, anyJson.encode(answer), options)
     return { answer, context }

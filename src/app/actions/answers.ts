@@ -3,8 +3,10 @@
  * stores: a refusal, or the entries that the action has changed.
  *
  * An answer and the entries that its action has changed arrive by different watches, in either
- * order. If the action stopped waiting with its answer, the screen could fall back to the old value
- * for a moment. So the tab first reads those entries, which brings their live values up to date.
+ * order. Say that Ada's page shows her approval of an expense while that action waits. If the
+ * action left the waiting ones as soon as its answer came, the page could show the old, unapproved
+ * expense for a moment. So the tab first reads those entries, which brings their live values up to
+ * date.
  *
  * An answer thus goes through three states: *wanted* (`follow`), *arrived* (`#onEntries`), and
  * *visible* once its changed entries are read (`#readChanges`).
@@ -38,7 +40,11 @@ export class Answers {
   /** The ids of the answers whose changed entries have yet to be read. */
   readonly #idsWithUnreadChanges: string[] = []
   readonly #waiters = new Set<{ readonly id: string; settle(answer: ActionAnswer): void }>()
-  /** The entries that the watch has last shown, which include the status markers. */
+  /**
+   * The entries that the watch has last shown. Beside the answers they include the *status
+   * markers*, by which a back end says that an action is stuck, or that it does not know the
+   * action's name.
+   */
   #watchedEntries: LiveEntries<StoredAnswer>['entries'] = []
   /** The ids of the actions that are in the inbox, or for whose answers a caller waits. */
   #wantedIds: ReadonlySet<string> = new Set()

@@ -72,8 +72,9 @@ export interface Attempt {
 }
 
 /**
- * Returns when an action's records expire. `writtenMs` is when the sender's inbox was written. The
- * later of the two times counts, so that one slow clock shortens no record's life.
+ * Returns when an action's records expire. `writtenMs` is when the sender's inbox, its stored queue
+ * of actions, was written. Their lifetime counts from that time or from now, whichever is later, so
+ * that one slow clock shortens no record's life.
  */
 export function recordExpiry(environment: Environment, writtenMs: number): number {
   return Math.max(Math.floor(environment.wallMs()), writtenMs) + actionRecordMsMax

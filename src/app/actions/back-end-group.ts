@@ -1,7 +1,9 @@
 /**
- * Group membership and failure detection for back ends, built on a presence room. It shards the
- * devices, and tells whether the back end that runs an action is still alive. Safety does not
- * depend on it: two back ends that suspect each other still carry out one agreed decision.
+ * Group membership and failure detection for back ends, built on a presence room. A *back end* is a
+ * server process that runs the devices' actions. This file shares the devices among the back ends,
+ * each of which gets a *shard* of them, and tells whether the back end that runs an action is still
+ * alive. Safety does not depend on it: two back ends that suspect each other still carry out one
+ * agreed decision.
  *
  * A presence room lists the peers that are in it now (its *visitors*), each with a small state. It
  * lives in the memory of one peer, its *host*.

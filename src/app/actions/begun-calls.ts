@@ -15,8 +15,9 @@ export class TaskGroup {
   }
 
   /**
-   * Begins a call. After a failure, all later calls fail with it. A failed `update` may have been
-   * stored, and an app that caught the error and called again would make a second step of it.
+   * Begins a call. After a failure, all later calls fail with it. Say that an `update` adds 1 to a
+   * counter, and times out although it was stored. If the app caught the error and called `update`
+   * again, that would count as a new step, and add 1 twice.
    */
   add<Result>(begin: () => Promise<Result>): Promise<Result> {
     if (this.#failed !== undefined) return this.#failed

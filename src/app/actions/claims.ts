@@ -49,7 +49,10 @@ export class Claims {
     this.#expiresAt = expiresAt
   }
 
-  /** True if `action` holds the claim now. Nobody takes it away before `action` is decided. */
+  /**
+   * True if `action` holds the claim now. Nobody takes it away while `action` is undecided: a rival
+   * that has waited too long first has it refused (`#stillHolds`).
+   */
   async take(claim: string, action: string): Promise<boolean> {
     const { peer, signal } = this.#dependencies
     // A modified client can send an accepted action's id again after its decision has expired. That

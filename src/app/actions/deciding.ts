@@ -193,9 +193,12 @@ async function callDecide(attempt: Attempt, definition: ActionDefinition): Promi
 }
 
 /**
- * Returns the action's name for its decision, with a salt for its step ids if it is far from the
- * time in its id. An id can be sent again after its records have expired. At least one of the two
- * runs then gets a salt, so the steps of the second are not taken for duplicates.
+ * Returns the action's name for its decision. An action's id has the time of its sending. If that
+ * time is far from now, a random salt is added, which goes into the request ids of its steps.
+ *
+ * A modified client can send an id again after its records have expired. The entries may still
+ * remember the request ids of the first run, and would skip the second run's steps as duplicates.
+ * The two runs are too far apart to be both near the id's time, so at least one gets a salt.
  */
 function nameOf({
   action: { id, name },

@@ -57,8 +57,9 @@ const waitMs = { primary: 3000, secondary: 20_000, retry: 30_000 } as const
 const postponementsMax = 5
 const writesAtOnce = 8
 /**
- * How long a device retains the write of its inbox, unless stubs replace that write. After a
- * restore, that write is all that is left of a refused action.
+ * How long a device retains the write of its inbox, to send it again if the servers lose it. Stubs
+ * would replace that write, and end its retention. After a restore, that write is all that is left
+ * of a refused action, so an inbox with one gets no stubs within this time.
  */
 const retainedMs = tombstoneGraceMsDefault / 2
 

@@ -50,9 +50,10 @@ const codecEndingIn = (mark: object): Codec<List> => ({
 
 export const pageCodec: Codec<List> = codecEndingIn(pageMark)
 /**
- * The codec for a write that only removes actions. It adds a marker that lets the write pass a full
- * server. The stored record can still grow, and if the server refused it, an admin's next removal
- * would wait behind it.
+ * The codec for a write that only removes actions. It adds a marker that makes a full server accept
+ * the write. The marker is needed because even such a write can make the stored record grow. If the
+ * server refused it, an admin's next action, which may remove something from a team, would wait
+ * behind it.
  */
 export const removalCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
 

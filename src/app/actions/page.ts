@@ -344,9 +344,9 @@ export class PageActions implements Actions {
         this.#isRemoving = false
         if (this.#inbox.live.snapshot().value !== stored) this.#update()
       },
-      // Accepted actions do no harm in the inbox, and the next answer brings another attempt. The
-      // rollback of this write brings one too, which a full server would refuse again at once.
-      // Hence the pause.
+      // Accepted actions do no harm in the inbox, and the next answer brings another attempt to
+      // remove them. But the rollback of a refused write changes the inbox, which also brings an
+      // attempt. A full server would refuse that again at once, so after `ERR_QUOTA` this pauses.
       async (error: unknown) => {
         if (isStoreError(error) && error.code === 'ERR_QUOTA')
           await pause(this.#environment, retryMs, this.#signal)
@@ -357,8 +357,8 @@ export class PageActions implements Actions {
 }
 
 /**
- * Drops the error of a device that has never been online, since it has no actions but those that it
- * shows.
+ * Returns a store's error, unless it is `ERR_NOT_KNOWN_YET`. That one only says that the device has
+ * never been online. Its inbox then has no actions but those that it shows already.
  */
 function unlessOffline(error: unknown): StoreError | undefined {
   return isStoreError(error) && error.code !== 'ERR_NOT_KNOWN_YET' ? error : undefined

@@ -55,7 +55,10 @@ interface BatchCopy {
 const batchMax = 32
 /** How often a back end polls a device that it leaves to another, or that is paused. */
 const pollMs = 3000
-/** How long an answer waits for the next action's decision, to share its backup segment. */
+/**
+ * How long an answer waits for the next action's decision, so that one upload to the continuous
+ * backup (a *segment*) serves both. See `#complete`.
+ */
 const lingerMs = 250
 const backoff = { firstMs: 200, longestMs: 30_000 }
 
@@ -161,7 +164,8 @@ export class SenderQueue {
       } catch (error) {
         if (signal.aborted) return
         await this.#report(error)
-        // Back ends that alternate at a stuck action do not each begin with a short backoff.
+        // The attempts of all back ends count. Otherwise back ends that take turns at a failing
+        // action would each begin with the shortest backoff.
         const failures = Math.max(this.failures, this.#running?.attempts ?? 0)
         await this.#sleep(jitteredBackoffMs(environment, failures, backoff))
       }

@@ -71,9 +71,9 @@ export class Steps {
    * True if a run that has failed has had an effect before its failure. A completed step is an
    * effect, unless it is read-only.
    *
-   * `once` only hands out a request id, so this class never learns the outcome of that write, and
-   * counts it as done. The exception is a run in which no step has failed: one write with `once`
-   * may then be the very failure, and is not counted.
+   * `once` only hands out a request id, with which the app makes a write itself. This class never
+   * learns the outcome of that write, and counts it as done. But if no step has failed, the run has
+   * failed elsewhere, perhaps at such a write. One call of `once` is then not counted.
    */
   get isPartlyDone(): boolean {
     const { completed, failed } = this.tasks.outcomes

@@ -34,8 +34,9 @@ export interface StoredAction {
    */
   readonly isBlocked?: true
   /**
-   * The ids of the refused actions that this one tries again, the latest last. A restore can take
-   * their refusals away, and then only one of them all may be accepted (`deciding.ts`).
+   * The ids of the refused actions that this one tries again, the latest last. A restore from a
+   * backup can lose their refusals, so that they are decided again. At most one of these actions,
+   * this one included, may then be accepted (`deciding.ts`).
    */
   readonly retries?: readonly string[]
   /**

@@ -242,8 +242,9 @@ function encoded(value: unknown): Uint8Array | undefined {
 }
 
 /**
- * Gives an error the outcome of the whole call. The outcome of the failed request says nothing
- * about that: a Paxos promise alone changes no value.
+ * Sets an error's `outcome`, which tells the caller whether her call may have taken effect. That is
+ * so once a value has been proposed. The failed request's own outcome would mislead: it may have
+ * written only a Paxos promise, which changes no value.
  */
 function withOutcome(cause: StoreError, hasProposed: boolean): StoreError {
   const outcome = hasProposed ? 'indeterminate' : 'none'

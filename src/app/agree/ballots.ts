@@ -14,8 +14,9 @@ import { agreeLineageMax } from '../../dynamo/core/limits.ts'
 export type Ballot = readonly [round: number, tieBreaker: string]
 
 /**
- * Ballots in rising order. Nothing is known of the proposals before the first. Of those after it,
- * the list has the last of each author.
+ * The ballots of the proposals that have gone into a value, in rising order. The list is bounded,
+ * so it says nothing about the proposals before its first ballot. Of the later proposals, it has
+ * the last of each author.
  */
 export type Lineage = readonly Ballot[]
 

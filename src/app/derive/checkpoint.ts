@@ -18,7 +18,10 @@ import type { ScanState } from './scans.ts'
 export interface ListPosition {
   readonly kind: 'source' | 'target'
   readonly cursor: string | undefined
-  /** The digest of the entry that names the scope of a source. */
+  /**
+   * For a source, the digest of the entry that makes its scope part of the view, such as the entry
+   * of its team. If that entry has changed by the next start, the source is scanned again.
+   */
   readonly entry?: string | undefined
   readonly scan: ScanState | undefined
 }
@@ -32,7 +35,10 @@ export interface Checkpoint {
   readonly code: string
   /** When the last scrub of all lists has begun. */
   readonly scrubbedAtMs: number
-  /** The hash buckets of the scopes whose rows were left out. */
+  /**
+   * The hash buckets of the scopes whose rows were left out, because the view did not write to
+   * those scopes at the time. If such a scope is added later, the sources are scanned again.
+   */
   readonly omitted: readonly string[]
   /**
    * The position in each list, by the hash of the list's name, because that name may be a user's.

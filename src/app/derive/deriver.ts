@@ -78,8 +78,8 @@ export class Deriver implements Derivation {
 
   async settled(): Promise<void> {
     await this.#idle()
-    // A row may read back differently from how it was written. That shows only when the target's
-    // feed brings the write back, so the feeds are read once more.
+    // A row may read back differently from how it was written, and then needs further work. That
+    // shows only when the target's feed brings the write back, so the feeds are read once more.
     for (const { feed } of this.#dependencies.lists.all) feed.refresh()
     await this.#idle()
   }

@@ -1,6 +1,7 @@
 /**
- * Approximate metrics of a materialized view since its start: the source entries and rows seen, and
- * the rows omitted. They help a developer find out why a derived list stays empty.
+ * Approximate metrics of a materialized view since its start: the input entries (*sources*) and
+ * output entries (*rows*) seen, and the rows that were omitted because the view does not write to
+ * their list. They help a developer find out why a derived list stays empty.
  */
 
 /**

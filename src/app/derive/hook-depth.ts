@@ -25,8 +25,8 @@ const recordKey = (entry: EntryKey, dot: string): string =>
   `${reservedKeys.derived}depth:${digestOf([entry, dot])}`
 
 /**
- * The name under which the set of hooked collections says that a collection's writes get depth
- * records.
+ * The server keeps a set with the names of the collections that have hooks. If that set also has
+ * this name, the writes of `collection` get depth records.
  */
 export const tracedName = (collection: string): string => `${collection}:depth`
 

@@ -25,8 +25,8 @@ export const indexEntriesOf = (peer: Peer, into: string): CodecCollection<readon
 
 /**
  * Removes a user from the index. Call this when the user's rows in the private collection `into`
- * are deleted. A running derivation then updates its index itself, but the app may have removed the
- * list from `derived`.
+ * are deleted. A running view would update its index by itself. But if the app has removed this
+ * view from its option `derived`, none runs, and the index would go on naming the user.
  */
 export async function eraseFromIndex(
   { peer, signal }: { readonly peer: Peer; readonly signal: AbortSignal },

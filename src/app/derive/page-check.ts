@@ -48,7 +48,8 @@ export class PageCheck {
     const next = await (list.kind === 'source'
       ? this.#checkSources(list, from)
       : this.#checkTarget(list, from))
-    // Some read has not reached all owners, so the list is scanned again once they answer.
+    // Some read was *degraded*: it has not reached all owners, so it may have been stale. The scan
+    // counts as `unconfirmed`, and the list is scanned again once all owners answer.
     if (reads.degradedCount > degradedCount)
       retries.add(`scan ${list.key}`, 'unconfirmed', () => lists.scan(list, 'scrub'))
     return { next, hasRepaired: this.#hasRepaired }

@@ -46,7 +46,8 @@ export class Reconciler {
   readonly #mutex = new KeyedMutex<string>()
   /**
    * By row id, the last reconciliation, if it has succeeded: its sequence number `run`, and the
-   * `epoch` of the followed lists at its start.
+   * `epoch` of the followed lists at its start. The epoch is a counter that rises whenever rows may
+   * have become wrong without a change in a feed.
    */
   readonly #lastSuccess = new RecentMap<string, { run: number; epoch: number }>(recentRowsMax)
   /** By row id, the digest of a source whose failure has been reported. */
@@ -117,7 +118,8 @@ export class Reconciler {
     ])
     lifetime.signal.throwIfAborted()
     // The reconciliation is repeated if a write has not succeeded, or if it was `'unconfirmed'`:
-    // some read in the meantime was degraded, and may have been stale.
+    // some read in the meantime has not reached all owners (was *degraded*), and may have been
+    // stale.
     const wasDegraded = reads.degradedCount > degradedCount
     const reason = outcomes.find(isUnfinished) ?? (wasDegraded ? 'unconfirmed' : undefined)
     if (reason === undefined) this.#lastSuccess.set(rowId, success)

@@ -4,8 +4,9 @@
  * Ada, so only this index tells that her list has a row to delete.
  *
  * An entry is an observed-remove set: concurrent values are united. A back end adds a scope after
- * it has created the row, and removes it only from an entry that it has read before the row. So no
- * removal hides a row that another back end has just created.
+ * it has created the row, and removes it only from an entry that it has read before the row. Say
+ * that one back end finds no row in Ada's list, while another creates that row and adds her scope.
+ * The first one's removal does not cover that later addition, so her scope stays in the index.
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'

@@ -52,7 +52,8 @@ async function* targetsOf(backEnd: BackEnd, into: string, team: string): AsyncGe
   const { model, signal } = backEnd
   const { audience, history } = model.collections.get(into) ?? {}
   if (audience !== 'private') yield audience === 'team' ? listOf(into, team) : into
-  // The reverse index has forgotten the users who have lost the row.
+  // A private collection has a list for each user. The view's index knows only the users who have
+  // the row now, so all users who have a history are listed instead.
   else if (history !== undefined)
     for await (const [user] of storedScopes(backEnd, historyOfName(into), oneUserScope, signal))
       yield `${into}:${user}`

@@ -140,10 +140,10 @@ export class RowWriter {
   }
 
   /**
-   * Writes the row, and resolves to the replaced value. A row may read back differently, as a set
-   * does that was given out of order, and would then be written for ever. So from the second
-   * attempt on it is read back. If the write has left it as it was, that value is `accepted` as
-   * right.
+   * Writes the row, and resolves to the replaced value. A row may read back differently from how it
+   * was written, such as a set whose elements the app gave in another order. It would then look
+   * wrong, and be written again for ever. So from the second attempt on it is read back. If the
+   * write has left it as it was, that value is `accepted` as right.
    */
   async #put(row: Row, attempts: Attempts): Promise<unknown> {
     const { target, id, wanted } = row

@@ -34,8 +34,8 @@ export async function* storedScopes(
 ): AsyncGenerator<readonly string[]> {
   for await (const list of namesUnder(peer, 'lists', utf8(collection), signal, rest)) {
     const name = textOf(list) ?? ''
-    // The list of edits of an entry's shared text is named like a subscope, but is none. Nor
-    // is that of the forwarding addresses.
+    // The list of edits of an entry's shared text is named like a subscope, but is none. Nor is the
+    // list of *forwarding addresses*, which say where moved entries have gone.
     if (!isLogName(name) && !isAddressList(name)) yield scopesOf(name)
   }
 }

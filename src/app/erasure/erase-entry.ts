@@ -67,8 +67,8 @@ export async function eraseEntry(
       'continue'
     )
   })
-  // The erasure must be in the backup, because no device would repeat it after the loss of a
-  // machine.
+  // The erasure must be in the continuous backup before this returns. Devices send their own writes
+  // again after a restore, but no device has these deletes, so the entry would come back.
   await backedUp(peer)
 }
 
@@ -119,7 +119,7 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
   return { hadEvents }
 }
 
-/** Deletes the forwarding address that a move from this id has left. */
+/** Deletes the *forwarding address* that says where the entry of this id was moved to, if any. */
 async function eraseAddress(peer: Peer, list: string, id: string): Promise<void> {
   const { read, write } = majorityOf(peer)
   const key = [addressListOf(list), id] as const

@@ -47,7 +47,8 @@ export function serveUsersOn(
   const dependencies = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
-  // A login does not insist on a majority, so that an outage locks out no user who is known here.
+  // Each login checks the lockout. That read does not insist on a majority of the owners, so that a
+  // user who is known here can still log in during an outage.
   sessions.keepOut(isErased)
 
   /** Erases the data under a prefix. The app's `onErase` gets this function as `eraseGroup`. */
@@ -94,7 +95,9 @@ export function serveUsersOn(
     if (!(await isErased(user, read))) return
     for (const [id, { type }] of orders) if (type === 'sweep') await worker.remove(id)
     // A user may create teams whose ids have her *generation*, an epoch number (`../model/ids.ts`).
-    // The erasure has deleted that number. If it began again, she would regain her earlier teams.
+    // The erasure has deleted that number. If it began again at its first value, the ids of her
+    // earlier teams would be hers again, and she would regain those teams. So it is set from the
+    // clock.
     await memberships?.endGeneration(user, Math.floor(realEnvironment.wallMs() / 1000))
     await peer.delete(erasedKey(user), null, { ...write, force: true })
   }

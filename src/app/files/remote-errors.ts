@@ -1,4 +1,7 @@
-/** Maps the HTTP errors of the handler and of S3 to typed errors. */
+/**
+ * Turns the HTTP errors that a device gets for a file into typed errors. They come from the
+ * *handler*, which is the app's HTTP endpoint for files, from S3, or from a proxy in between.
+ */
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { fieldsOf } from '../../dynamo/core/text/json-fields.ts'
 import { s3CodeOf } from '../../store/support/responses.ts'
@@ -29,14 +32,18 @@ export function errorOf(status: number, text: string): StoreError {
         'Raise its limit on bodies, such as client_max_body_size of nginx.',
       { isOfProxy: true }
     )
-  // An app's own middleware may refuse with a bare status. A page is a proxy's or a login's.
+  // An app's own middleware may refuse with a status alone, and no JSON. But a 403 with an HTML
+  // page comes from a proxy or a login, and does not count as the app's refusal.
   const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
   return isRefusal
     ? error(`The request for the file was answered with ${status}.`, { isOfGuard: true })
     : foreignAnswer(status)
 }
 
-/** No answer of S3 is a refusal: a URL may have expired, and the next attempt gets a new one. */
+/**
+ * Turns an error of S3 into a typed error. Even S3's 403 becomes `ERR_NETWORK`, which is tried
+ * again: the signed URL may only have expired, and the next attempt gets a new one.
+ */
 export function errorOfS3(status: number, text: string): StoreError {
   const code = s3CodeOf(text)
   if (code === 'NoSuchKey') return missingError(false)

@@ -1,6 +1,10 @@
 /**
  * Tells whether an entry's team is deleted or its user is erased. Such an entry must get no new
- * history record or hook, which would copy its data again.
+ * record in its history (its audit log), and no call of a hook (the app's trigger after a write).
+ * Both would copy its data again.
+ *
+ * An erased user has a stored *lockout*. It always covers her private collections, and with
+ * `entries` also the entries that she has authored in shared ones.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Peer } from '../../store/api/peer.ts'

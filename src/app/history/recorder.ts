@@ -66,7 +66,8 @@ export class HistoryRecorder {
       if (burst !== undefined) this.#rememberBurst(burst.recordKey, burst, write)
       return []
     }
-    // A delete may use the disk's reserve. Its record must not, or the delete would free nothing.
+    // A nearly full disk still takes deletes, from the space that it keeps free for them. A record
+    // with the deleted value must not use that space, or the delete would free nothing.
     if (change.after === undefined && hooksOf(this.#peer).engine?.isNearlyFull()) return 'queue'
 
     const { record, bytes } = recordOf(change, this.#keepsValues(change))
@@ -83,7 +84,8 @@ export class HistoryRecorder {
     this.#counts?.addHistory(change.list, entryCost(key, [bytes]))
     if (isTyping) this.#rememberBurst(key, change, write)
     // An erasure first revokes the tickets of pages, but a back end can still write after it. So
-    // the record of a write without grants is checked once it is stored.
+    // the record of a back end's write, which has no `grants`, is checked once it is stored, and is
+    // deleted if its user or team has been erased.
     const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, audience)
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
   }

@@ -17,7 +17,8 @@ export function extended(previous: HistoryRecord, next: HistoryRecord): HistoryR
 function continues(previous: HistoryRecord, next: HistoryRecord): boolean {
   if (previous.source !== next.source || previous.user !== next.user) return false
   if (previous.type !== 'edited' || next.at - previous.at > typingPauseMsMax) return false
-  // "unpaid", "paid" and "unpaid" again looks like typing, and must not hide the payment.
+  // Say that Ada changes "unpaid" to "paid", and back. Both edits look like typing, but one record
+  // from "unpaid" to "unpaid" would hide them.
   if (isSameValue(previous.before, next.after)) return false
   return isSameValue(previous.after, next.before) && isTyped(previous) && isTyped(next)
 }

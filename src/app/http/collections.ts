@@ -111,7 +111,10 @@ export async function putEntry(call: Call): Promise<Reply> {
   return writeReply(kind, result)
 }
 
-/** Only the put of a data type reads the entry, and so sees by itself that this expires. */
+/**
+ * Throws if the entry has an expiry, and the PUT names none. A data type's plain `put` needs no
+ * such call, because it reads the entry and makes this check itself.
+ */
 async function mustKnowExpiry(
   { peer, withReadPermit, target }: Call,
   key: Uint8Array

@@ -1,9 +1,12 @@
 /**
- * The `Dynamesh-Context` of an entry of a data type. It has the outline of the state that was read
- * (`store/crdt/outline.ts`).
+ * Makes and checks the HTTP header `Dynamesh-Context` for an entry of a data type (a CRDT). A
+ * client gets it with a read, and sends it back with her write. It has the *outline* of the state
+ * that was read (`store/crdt/outline.ts`), which is that state with short hashes in place of its
+ * values. So the server can apply the write as a change of what she has read, and keep what others
+ * have written since.
  *
- * Each has a nonce. So the same context with the same body is a retry, and counts once, while Ada and
- * Ben, who have both read 3 likes and send 4, add one each.
+ * Each context has a nonce. So the same context with the same body is a retry, and counts once,
+ * while Ada and Ben, who have both read 3 likes and send 4, add one each.
  */
 import { concatBytes, fromBase64Url, toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -11,7 +14,10 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 
-/** It includes the key, because the counts of another entry's outline would be added to this one. */
+/**
+ * The checksum covers the key, so that the context of another entry is refused. The counts in that
+ * entry's outline would otherwise be added to this entry.
+ */
 const checksumOf = (key: Uint8Array, text: string): string =>
   toBase64Url(sha256(concatBytes(sha256(key), utf8(text))).subarray(0, 6))
 

@@ -103,8 +103,9 @@ function messageOf(error: StoreError): string {
 }
 
 /**
- * Owners shed load for at least five seconds (`load-shedding.ts`). Only their refusal says how many
- * of them were `needed`.
+ * The value of `Retry-After`. A key's overloaded owners refuse requests for at least five seconds
+ * (`load-shedding.ts`), so their refusal gets 5. It is told from any other `ERR_OVERLOADED` by the
+ * detail `needed`, the number of owners that the request needed.
  */
 function retryAfterSeconds({ code, details }: StoreError): number {
   return code === 'ERR_OVERLOADED' && 'needed' in details ? 5 : 1

@@ -58,7 +58,8 @@ export class FeedEvents {
     this.#call = call
     this.#listing = listing
     this.#ended = ended
-    // The client's cursor may be sent back, so it must not hold a line break. An empty one resets.
+    // The client's cursor may be sent back as an event's id, so it must not hold a line break. A
+    // malformed one is replaced by the empty cursor, for which the feed sends the whole list again.
     this.#cursor = cursor !== undefined && /^[\w.-]{1,4096}$/.test(cursor) ? cursor : ''
     this.#pages = this.#follow()
   }

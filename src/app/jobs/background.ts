@@ -89,7 +89,8 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
     jobs: {
       start: async (name, input, options) => {
         await start(name, input, options, () => toHex(environment.randomBytes(16)))
-        // The job must be in the backup, because no device has a copy of it.
+        // The job must be in the continuous backup before this resolves, because no device has a
+        // copy that it could send again after a restore.
         await backedUp(peer)
       },
       metrics: () => worker?.metrics() ?? {}

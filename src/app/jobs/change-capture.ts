@@ -112,7 +112,8 @@ export class ChangeCapture implements WriteCapture {
       if (isHistory(list)) return timeOf(item.split(':')[1] ?? '')
       return isChange(item) ? timeOf(item) : 0
     }
-    // An owner of the entry may not own the list that has the entry's history.
+    // The entry's own record counts too, because a server that stores the entry may not store its
+    // history, and then sees no sort keys of it.
     return record !== undefined && this.covers(key) ? latestTimeOf(record) : 0
   }
 
@@ -226,7 +227,9 @@ export class ChangeCapture implements WriteCapture {
     keepMs: number | undefined
   ): readonly CompanionWrite[] {
     const { sortKey, before, after, ...metadata } = change
-    // A page's write has passed this model, so a field that the model lacks is a dropped one.
+    // A page's write, and this server's own, need no newer model than this one. If such a change
+    // has a field that this model lacks, the app has dropped that field, and waiting for a deploy
+    // would not help.
     const needsNoLaterModel = write.client === this.#peer.peerId || write.grants !== undefined
     const head = {
       ...metadata,

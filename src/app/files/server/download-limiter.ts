@@ -2,8 +2,9 @@
  * A semaphore for the open downloads of each reader. A download beyond the limit waits for a
  * permit, because a page asks for all its pictures at once, and an `<img>` never tries again.
  *
- * A program that packs an album may ask for all files before it reads the first. It would wait for
- * itself, so it is refused once all its open downloads have stalled.
+ * A program that packs an album may ask for all files before it reads the first. Its further
+ * requests would then wait for permits that it never frees. So a waiting request is refused once
+ * all open downloads of its reader have stalled.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { Semaphore, type Release } from '../../../store/support/semaphore.ts'
@@ -30,7 +31,10 @@ const limits = {
 } as const
 
 const stallMsMax = 5000
-/** A browser reads what these elements have asked for, however slow its link is. */
+/**
+ * A request of these elements is never refused for a stall, because a browser does read what they
+ * have asked for, however slow its link is.
+ */
 const mediaElements = ['image', 'audio', 'video']
 
 export class DownloadLimiter {

@@ -37,8 +37,8 @@ export class Downloads {
     let found: ReadableStream<Uint8Array> | URL | undefined
     try {
       found = await this.#files.read(path)
-      // The URL goes out as JSON. After a redirect, a browser would send the cookies' mode and the
-      // app's headers on to S3.
+      // The URL goes out as JSON, and not as a redirect. A browser would follow a redirect with the
+      // same request, so with `credentials: 'include'` and the app's headers, which are not for S3.
       if (found instanceof URL) {
         permit.end()
         return Response.json({ url: found.href })

@@ -1,7 +1,7 @@
 /**
  * Resumable uploads into a folder. What has arrived of a file lies below `.parts`, and its length
- * is the offset at which the device resumes. It is flushed and checked only when it is whole, so a
- * power failure can cost an upload its beginning, and cannot store a wrong file.
+ * is the offset at which the device resumes. It is flushed and checked only when it is whole, so
+ * after a power failure an upload may have to begin again, but a wrong file is never stored.
  */
 import { createHash } from 'node:crypto'
 import { constants, createReadStream } from 'node:fs'

@@ -359,8 +359,9 @@ const isCaller = ({ user }: Login, segment: string | null): boolean =>
   user.isWellFormed() && segmentOfUser(user) === segment
 
 /**
- * The Back button shows what a browser has stored, and asks nobody. A program that sends a token
- * has no such button, so its cache may keep a private file if it asks again each time.
+ * The `Cache-Control` of a private file. A browser must not store it, because its Back button shows
+ * a stored answer without asking the server, even after a sign-out. A program that sends a token
+ * has no such button, so its cache may keep the file if it asks the server again each time.
  */
 function privateCaching({ headers }: Request): string {
   const isBrowser = headers.has('sec-fetch-mode') || headers.has('cookie')

@@ -15,13 +15,16 @@ interface Upload {
   readonly storedAt: number
 }
 
-/** A device on a link of 1 Mbit/s sends these before their URLs expire. */
+/**
+ * The most parts whose URLs are signed at a time. A device on a link of 1 Mbit/s sends that many
+ * before the URLs expire.
+ */
 const partsSignedMax = 16
 
 export function s3Parts(
   bucket: S3Bucket
 ): Pick<ExtendedStorage, 'resume' | 'unfinished' | 'abandon'> {
-  /** The oldest first. `undefined` if the key or the server does not allow such a listing. */
+  /** The oldest first. `undefined` if the credentials or the server do not allow such a listing. */
   async function uploadsOf(prefix: string): Promise<Upload[] | undefined> {
     return (await bucket.uploads(prefix))
       ?.map(element => ({

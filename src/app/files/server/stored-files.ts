@@ -104,14 +104,16 @@ export class StoredFiles {
     if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
     // An upload was under way during the delete, or a backup has brought the bytes back.
     if (isStored) await this.#remove(path)
-    // A device that knows no deletes must not send the file again either.
+    // A deleted file is also reported as stored, so that a device which ignores `isDeleted` does
+    // not send it again either.
     return { isStored: true, isDeleted: true }
   }
 
   /**
    * The state of a file, for the device that uploads it. That device sends the file again if a
    * restore has lost it. But it must not bring back a file that the app has taken out of the folder
-   * or the bucket, so a marker in `arrivals` counts as stored.
+   * or the bucket by hand. So each finished upload leaves a marker in `arrivals`, which counts as
+   * stored. A restore rolls the marker back with its file, while a removal by hand leaves it.
    */
   async stateOfUpload(path: string): Promise<FileState> {
     const { arrivals } = this.storage.extended ?? {}

@@ -1,8 +1,9 @@
 /**
  * The storage quota of each user's files. The storage is listed once a minute for a user, and an
- * upload reserves its bytes from its beginning, so concurrent uploads cannot exceed the quota. Only
- * stored files can make a new one fail for good: a stalled upload is dropped when its space is
- * needed. A *group* is the list that a file belongs to, such as a team's.
+ * upload reserves its bytes from its beginning, so concurrent uploads cannot exceed the quota. A
+ * new upload gets `ERR_QUOTA` only if the stored files leave no space for it. If other uploads have
+ * reserved that space, the user's stalled ones are dropped, and otherwise it is told to try again
+ * later. A *group* is the list that a file belongs to, such as a team's.
  *
  * A file in a team that has a quota counts against that quota, and not against the user's.
  */
