@@ -37,12 +37,15 @@ export interface ChangeDependencies extends CallDependencies {
 type Change = EventHeader & Pick<ChangedEntry, 'before' | 'after' | 'team'>
 
 /**
- * How long an event waits for a deploy that brings its collection or field, or for a chunk that
- * another server has.
+ * How long an event is tried again while this back end cannot decode it: its model lacks the
+ * event's collection or field, or a *chunk* (one part of a large event) has not arrived yet.
  */
 const waitMsMax = 3_600_000
 
-/** A hook is told only of what readers see, so a dismissed conflict is no change to it. */
+/**
+ * The values that a hook gets: what readers see of the entry, without the losing values of its
+ * conflicts. So a write that only dismisses a conflict calls no hook.
+ */
 const shownValues: typeof recordedValues = (before, after) => ({
   before: before.value,
   after: after.value

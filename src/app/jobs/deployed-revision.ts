@@ -1,6 +1,8 @@
 /**
- * Stores the model's revision at each start of a back end. An entry may have a value that this back
- * end's model lacks. The revision tells whether a deploy is adding that value, or has dropped it.
+ * Stores the model's *revision*, a number that the app raises when it changes its model, at each
+ * start of a back end. Say that an order has the status `'paid'`, which this back end's model
+ * lacks. If the stored revision is above this back end's, a deploy may be adding that status.
+ * Otherwise a deploy has dropped it.
  */
 import { pause } from '../../store/support/pause.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'

@@ -177,8 +177,9 @@ async function attempt(
 }
 
 /**
- * True while another back end's attempt must be left alone: that back end is still in the group,
- * and its time, which counts from when this one first saw the attempt, has not run out.
+ * True while another back end's attempt must be left alone: that back end is still among the
+ * running back ends (`group`), and the job's timeout, with a grace period, has not run out. That
+ * time counts from when this back end first saw the attempt.
  */
 function isRunByAnother(
   { group, environment }: JobDependencies,

@@ -1,7 +1,8 @@
 /**
  * Warns when a delayed job reuses an idempotency key (its `id`) with another time or input. For
  * example, an app tries to move a reminder from Monday to Friday by starting it again, but only
- * Monday's runs. An app may want that deduplication, so `onError` is called once for each job name.
+ * Monday's runs. Some apps rely on that deduplication, so `onError` gets the warning only once for
+ * each job name.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'

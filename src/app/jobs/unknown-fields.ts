@@ -24,7 +24,8 @@ export function exceedsModel(collection: CheckedCollection, { before, after }: S
     const effect = effectOf(options, change)
     return unknownSchemaOf({ collection, written: change.written, effect }) !== undefined
   } catch {
-    // A deploy does not repair a malformed value, and a coordinator's step must not throw.
+    // The value is malformed, and waiting for a deploy would not repair it. The error is not passed
+    // on, because this also runs while a server coordinates a write, which must not throw.
     return false
   }
 }

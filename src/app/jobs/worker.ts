@@ -200,7 +200,8 @@ export class Worker {
   }
 
   /**
-   * The worker leaves the group of back ends last, so that nobody takes over what it still runs.
+   * Begins nothing new, and waits for the runs under way. Only then does the worker leave the group
+   * of back ends, or another back end would take over the jobs that it is still running.
    */
   stop(): Promise<void> {
     if (this.#stopped !== undefined) return this.#stopped
@@ -420,8 +421,9 @@ export class Worker {
   }
 
   /**
-   * Handles an item without a value. It is done only if it has a tombstone, because a feed may show
-   * an item before a majority has it.
+   * Handles an item whose majority read has found no value. With a tombstone, the item is done.
+   * Without any sibling, the feed may have shown it before a majority has stored it, so it is read
+   * again later.
    */
   #onItemWithoutValue(item: string, { siblings }: GetResult): number | void {
     return siblings.length === 0 ? pollMs : this.#remove(item)

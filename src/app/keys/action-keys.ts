@@ -1,7 +1,11 @@
 /**
  * The key layout of actions, and a device's grants for those keys. A *sender* is one user on one
  * device. It writes commands to its *inbox*, and reads the back ends' *answers*.
- * `../actions/README.md` has a table of what each key holds.
+ *
+ * A back end first agrees on a *decision*, which accepts or refuses the action. It then carries an
+ * accepted action out in *steps*, whose results it stores. A *claim* is a name that only one action
+ * may hold, such as a seat. The list `begun` has copies of the actions under way, and `stuck` has
+ * those that keep failing. `../actions/README.md` has a table of what each key holds.
  */
 import { reservedKeys } from './reserved-keys.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -20,8 +24,8 @@ export const answersScope = 'answers'
 export const begunList = `${actionsName}:begun`
 export const stuckList = `${actionsName}:stuck`
 /**
- * The prefix of background jobs and hooks in `stuckList`. No user's name begins so, because her `@`
- * is escaped.
+ * The prefix of background jobs and hooks in `stuckList`. No sender begins with it, because an `@`
+ * in a user's name is escaped.
  */
 export const jobSenderPrefix = '@job:'
 /** While this key has a value, back ends begin nothing. The value says who has paused them. */
@@ -31,7 +35,10 @@ export const pausedBy = { operator: 'operator', restore: 'restore' } as const
 /** The one action by which pages change teams. */
 export const teamsActionName = '@teams'
 
-/** A sender, as `user:peerId`. The user is escaped, because a grant ends at `:` and at `/`. */
+/**
+ * A sender, as `user:peerId`. The user's name is escaped, because a grant covers all that follows
+ * its prefix after a `:` or a `/`.
+ */
 export function senderOf(user: string, peerId: string): string {
   const escaped = userInKey(user)
   if (typeof peerId !== 'string' || !/^\w{1,128}$/.test(peerId))

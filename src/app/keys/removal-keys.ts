@@ -17,8 +17,9 @@ export const removalMark = '-de1e7e'
  */
 export const accountRemovalMark = '\n\t\r \n\t\r '
 /**
- * Begins the id of the intent record that is a sign-up's first write, so that a full server refuses
- * the sign-up before it has changed anything.
+ * Begins the id of a sign-up's *intent record*, the note that is stored before a change of several
+ * keys. That record is the sign-up's first write, and this marker gives it no priority. So a full
+ * server refuses the sign-up before it has changed anything.
  */
 export const signUpMark = 'sign-up/'
 

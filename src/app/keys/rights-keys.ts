@@ -24,8 +24,9 @@ const lists: readonly string[] = [
 export function isKeyOfRights(key: Uint8Array): boolean {
   const name = reservedNameOf(key)
   if (name === undefined) return false
-  // A change of a team begins with an intent record. Only that of a removal counts, so a full
-  // server refuses other changes before they have begun.
+  // A change of a team begins by storing an intent record, for crash recovery. Only the record of a
+  // removal counts as a key of rights. So a full server refuses any other change at its first
+  // write, and leaves nothing half done.
   if (name === reservedKeys.unsettledTeams) return toMapKey(key).endsWith(removalMark)
   return lists.includes(name) || prefixes.some(prefix => name.startsWith(prefix))
 }

@@ -30,7 +30,10 @@ export interface EraserDependencies extends Pick<ServeTeamsOptions, 'files'>, Wo
   readonly namesUnder: NamesUnder
 }
 
-/** A revoked ticket stays valid for a grace period, and its last writes may then be in flight. */
+/**
+ * How long an erasure waits for the last writes of a deleted team's members. Their revoked tickets
+ * stay valid for a grace period, and a write from its end may still be in flight.
+ */
 export const lastWritesMs: number = cutoffGraceMs + 1000
 
 /** Runs until the signal aborts. */

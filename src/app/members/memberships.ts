@@ -135,9 +135,10 @@ export class Memberships {
     if (change.type === 'found' && this.rules.roles.size === 0)
       return { refusal: 'no roles declared' }
     if (change.type !== 'remove') return this.#agree(team, change, by, id)
-    // After a restore, a user's list may have a team whose state lacks her. Settling would never
-    // visit that row, so it is ended here. It keeps the version that it had before the agreement,
-    // so that it cannot replace the row of a later join.
+    // After a restore, Ben's list may have a team whose state lacks him. Settling visits only the
+    // users that the team knows, so his row is replaced by a tombstone here. The tombstone keeps
+    // the version that the row had before the agreement. If Ben joins again meanwhile, his new row
+    // has a higher version, and stays.
     const list = userListOf(this.peer, change.user)
     const { value: row } = await list.get(team, this.strict)
     const outcome = await this.#agree(team, change, by, id)
@@ -155,10 +156,12 @@ export class Memberships {
       this.#usersAtTeamLimit(change),
       this.erasedAmong(getsRole ? usersOf(change) : [])
     ])
-    // `agree` leaves a key for good. Requests for made-up teams would fill the disk with such keys.
+    // A team without rows is refused before any consensus, because each agreement stores a key that
+    // is never deleted. Requests for made-up teams would fill the disk with such keys.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }
     const request = { id, change, by, fullUsers, erasedUsers, nowMs: realEnvironment.wallMs() }
-    // The function may run several times, and the run that counts need not be the last one.
+    // Consensus may call the function below several times, and agree on the result of an earlier
+    // call. So each call's outcome is kept, under the state that it has returned.
     const outcomes = new Map<TeamState | undefined, Outcome>()
     const agreed = await this.#agreeOn(team, rows, old => {
       const candidate = outcomeOf(this.rules, old, request)
@@ -175,8 +178,8 @@ export class Memberships {
 
   /**
    * Writes the rows that differ from the team state, and those of `users`. The calls that wait are
-   * coalesced into one run, so a removal waits for one other, however many requests non-members
-   * send.
+   * coalesced into one run. So an admin's removal waits for at most one earlier run, however many
+   * refused requests of non-members have asked for one.
    */
   settle(team: string, users: readonly string[]): Promise<void> {
     const queued = this.#queued.get(team)
@@ -284,8 +287,9 @@ export class Memberships {
       ...rows.flatMap(row => row.value.user ?? [])
     ]
     const needsRows = (user: string): boolean => {
-      // The members of a deleted team all get rows, which fence off a stalled back end's writes.
-      // The row `about` is written after theirs, so its version tells whether that is done.
+      // Each member of a deleted team gets a tombstone. Its higher version keeps a stalled back end
+      // from writing her old row again (invariant 1). The row `about` is written after theirs, so
+      // its version tells whether that is done.
       if (isDeleted) return about?.version !== version
       return isRenamed || listedRoles.get(user) !== roles.get(user)
     }
@@ -362,8 +366,8 @@ export class Memberships {
         { isPermanent: isMember }
       )
     const renew = (): Promise<void> => this.#renewTickets(user)
-    // Once the team sees that she has gone, a restore from the continuous backup must give her no
-    // ticket.
+    // Her revocation must be in the continuous backup before the team's list shows that she has
+    // gone. Otherwise a restore could give a ticket to a member whom the team has seen removed.
     const awaitBackup = async (): Promise<void> => backedUp(this.peer)
     const revoke = [writeUserRow, renew, awaitBackup, writeTeamRow]
     const steps = {

@@ -37,7 +37,8 @@ export interface TeamState {
   readonly leaving?: readonly string[] | undefined
   readonly isDeleted?: true
   /**
-   * The time of the last restore that this state has met, or 0. An older stored state may lack it.
+   * The time of the last restore from a backup that `afterRestore` has applied to this state, or 0.
+   * An older stored state may lack it.
    */
   readonly restoredMs?: number
 }
@@ -117,8 +118,8 @@ export function outcomeOf(
   const next = pruned(rules, withBans(rolesBefore, withErasureMarks, request), request)
   const refusal = violatedLimit(rules, state, next, request)
   assert(new Map(next.members).size === next.members.length, 'a user is a member once')
-  // The outcome names nobody outside the team, or an admin could make the back end write to any
-  // user's list.
+  // The back end writes a row into the list of each of `users`. So the removal of a non-member
+  // names nobody, or an admin could make the back end write to any user's list.
   return refusal === undefined ? { state: next, users: removesNonMember ? [] : users } : { refusal }
 }
 
@@ -355,8 +356,9 @@ function violatedLimit(
 }
 
 /**
- * A backup does not tell which of its links were withdrawn later, so a restore ends them all. The
- * times are only compared for equality, so a wrong clock keeps none open.
+ * Ends a team's invitations after a restore, because a backup does not tell which of them were
+ * withdrawn later. `restoredMs` is the time of the last restore. It is only compared for equality
+ * with the time in the state, so a wrong clock keeps no invitation open.
  */
 export function afterRestore(state: TeamState, restoredMs: number): TeamState {
   if (state.restoredMs === restoredMs) return state

@@ -1,9 +1,10 @@
 /**
- * Crash recovery for a back end's own changes of teams, by intent records. An action is run again
- * after a crash, but nobody repeats a call of a back end that was killed, or that a backup has only
- * half of. So such a call stores an intent record while it runs, and deletes it afterwards. If a
- * record is left behind, any back end *settles* its team: it rewrites the membership lists from the
- * team's agreed state (`memberships.ts`).
+ * Crash recovery for a back end's own changes of teams, by intent records. A page's change is an
+ * action, which is run again after a crash. But nobody repeats a back end's own call, such as
+ * `teams.add`, if its process was killed, or if a restored backup has only half of its writes. So
+ * such a call stores an intent record while it runs, and deletes it afterwards. If a record is left
+ * behind, any back end *settles* its team: it rewrites the membership lists from the team's agreed
+ * state (`memberships.ts`).
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { removalMark } from '../keys/removal-keys.ts'
@@ -37,7 +38,8 @@ export async function changeByBackEnd(
   const id = randomDigits() + (isRemoval ? removalMark : '')
   const intents = unsettledOf(peer)
   await intents.put(id, null, team, majorityOf(peer).write).catch((error: unknown) => {
-    // Servers that take no new key may still take a change that needs none.
+    // Servers at their limit of keys refuse the intent record, which is a new key. A change that
+    // adds no member goes on without it, since that change may need no new key.
     if (isGrowth || !isStoreError(error) || error.code !== 'ERR_MAX_KEYS') throw error
   })
   const outcome = await memberships.agree(team, change, undefined, id)

@@ -88,7 +88,8 @@ export async function leaveAllTeams(dependencies: Dependencies, user: string): P
     if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
     maybeEmptyTeams.add(team)
   }
-  // A deleted team would be erased some seconds later anyway, but the caller is told that it is gone.
+  // The teams that have no other member are erased now. The background queue would do that some
+  // seconds later, but the caller is told that their data is gone when this call ends.
   for (const team of maybeEmptyTeams) {
     if (await hasOtherMembers(memberships, team, user)) continue
     for (const name of rules.teamCollections)

@@ -28,15 +28,18 @@ export interface CheckedCollection {
   readonly limits: ReadonlyMap<string | undefined, Limits>
 }
 
-/** A field of a model that a server has once run. */
+/**
+ * A field that the present model or an earlier one has declared. Servers remember these, because
+ * old tabs still write the fields that a deploy has dropped.
+ */
 export interface EarlierField {
   readonly collection: string
-  /** The stored names that lead to it. A map's key is empty. */
+  /** The stored names from the entry down to the field. The empty text stands for any map key. */
   readonly path: readonly string[]
   /** The roles that could not set it in a new entry, and not edit it. Outside teams the role is empty. */
   readonly noAdd?: readonly string[]
   readonly noEdit?: readonly string[]
-  /** What it has stored while it is not set. */
+  /** The stored form of the field's default, which a new entry has if nobody sets the field. */
   readonly blank?: readonly string[]
 }
 

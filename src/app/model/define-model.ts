@@ -138,7 +138,8 @@ function rulesWithModel(rules: CheckedRules, model: CheckedModel): CheckedRules 
     roles: new Map([...rules.roles].map(([role, all]) => [role, withHistories(all, role)])),
     private: withHistories(rules.private),
     public: withHistories(rules.public),
-    // A deleted team also loses the collections that only the back end uses.
+    // These are erased with a deleted team. So they include the collections that no role names,
+    // which only the back end uses.
     teamCollections: new Set(
       teamCollections.flatMap(({ name, history }) => (history ? [name, historyOfName(name)] : name))
     ),

@@ -54,8 +54,9 @@ export function optionsOf(
     if (typeof verdict === 'string') throw rejection(verdict)
     return verdict
   }
-  // A codec has nothing but the schema to say what its values are. A data type needs it only for
-  // the `issues` of its entries.
+  // A collection with a codec gets the schema itself, since nothing else says what its values are.
+  // One with a data type gets it as *advisory*: a read then reports an entry's `issues`, and it is
+  // `check` that refuses a write.
   const advisory: Schema | undefined = schema && {
     '~standard': schema['~standard'],
     isAdvisory: true
@@ -99,8 +100,8 @@ function verdictOn(
   const limits = collection.limits.get(role)
   const who = { user: page.user, role }
   if (limits === undefined) return undefined
-  // A put of a codec names what it replaces by a context, so only the server can tell whether it is
-  // an add or an edit.
+  // In a collection with a codec, a put has only a causal context, and not the siblings that it
+  // replaces. So only the server can tell whether it is an add or an edit.
   const isCodecPut = siblings === undefined && value !== undefined
   const permissionError = isCodecPut ? undefined : permissionErrorOf(write, limits, who)
   if (permissionError !== undefined || limits.if === undefined) return permissionError

@@ -1,4 +1,7 @@
-/** Tells the operator of entries that break their schema, since not every rule can hold for them. */
+/**
+ * Warns the operator when a user edits an entry that breaks its schema already. A write may leave
+ * an old fault as it is, so a rule across several fields may not hold for such an entry.
+ */
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { textOf } from '../../store/support/text.ts'
 import type { CheckedCollection } from './checked-model.ts'

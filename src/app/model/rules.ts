@@ -60,7 +60,10 @@ export type TeamCollectionOf<Rules extends AppRules> = Exclude<
 
 type Accesses = ReadonlyMap<string, Access>
 
-/** The declaration in maps, so that a role or a collection named `constructor` finds nothing. */
+/**
+ * The validated declaration. It uses maps, because in a plain object a role or a collection named
+ * `constructor` would find an inherited property.
+ */
 export interface CheckedRules {
   readonly roles: ReadonlyMap<string, Accesses>
   readonly adminRoles: ReadonlySet<string>
@@ -198,7 +201,10 @@ export function entriesOf(given: unknown, where: string, problem: Problem): Entr
   return entries
 }
 
-/** A grant ends at `:` or `/`, and the library's own lists begin with `@`. */
+/**
+ * A name has no `:` or `/`, because a grant for `tasks` also covers `tasks:x` and `tasks/x`. It
+ * does not begin with `@`, as the library's own lists do.
+ */
 const isValidName = (name: string): boolean =>
   /^[^@:/][^:/]*$/.test(name) && name.isWellFormed() && utf8Bytes(name) <= teamLimits.ruleNameBytes
 
@@ -220,8 +226,9 @@ export function accessesOfRole({ roles }: CheckedRules, role: string | undefined
 }
 
 /**
- * Like `accessesOfRole`, but a role with limits has only `'own'`. That is its right to files: Ben
- * may attach a photo to a job whose notes he edits, and may not delete Ada's.
+ * A role's accesses for files. They are those of `accessesOfRole`, but `'write'` with limits counts
+ * only as `'own'`. So if Ben may edit only the notes of a job, he may attach a photo to it, and may
+ * not delete Ada's photo.
  */
 export function unlimitedAccesses(
   rules: CheckedRules,

@@ -4,9 +4,10 @@
  * it is a draft. Offline he adds a draft, writes it, and hands it in. As one write that would add a
  * report which is no draft, so handing in begins a new *step*.
  *
- * Only the function `if` can allow two edits and forbid their combined effect. The server may have
- * any value of the step, by a send or by a restore, so `if` is asked about the change from each of
- * them.
+ * Of a role's limits, only the function `if` can allow two edits and forbid their combined effect.
+ * When the combined write arrives, the server may hold any earlier value of the step: the device
+ * may have sent that value, or a restore may have brought it back. So an edit continues a step only
+ * if `if` allows the change from each of those values.
  */
 import { isSameData } from '../../store/support/same-data.ts'
 

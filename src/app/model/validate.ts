@@ -9,7 +9,8 @@
  *
  * Each returns a message for the user, or `undefined` if the write passes, and throws what the
  * app's own functions throw. *Siblings* are an entry's concurrent values, and a write's *effect* is
- * the decoded entry before and after it.
+ * the decoded entry before and after it. After concurrent edits of a field, one value wins, and the
+ * entry keeps the *losing* values as conflicts, until a write *dismisses* them.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 import { differsIn, effectOf } from '../../store/peer/collections/write-effect.ts'
@@ -216,8 +217,9 @@ function askCondition(
 }
 
 /**
- * Asks the condition about a write and its conflicts. A losing value is judged as if it had won.
- * Ben may dismiss one if he could change the field to it or from it, which would end it too.
+ * Asks the condition about a write and its conflicts. A losing value that the write adds is judged
+ * as if it had won. Ben may dismiss a losing value if he may change the field to that value or from
+ * it, because such an edit would end the conflict too.
  */
 function conditionErrorOfWrite(limited: LimitedWrite, before: unknown): string | undefined {
   const { write, limits, after } = limited
@@ -242,7 +244,8 @@ function tombstoneErrorOf(limited: LimitedWrite): string | undefined {
   // Clearing an unreadable entry counts as an edit for a role that may edit and not delete.
   if (isUnreadable && limits.edit !== undefined && !limits.delete)
     return askCondition(limited, before, before)
-  // Somebody else has deleted the entry, or its device has added and deleted it offline.
+  // There is nothing to delete: somebody else has deleted the entry already, or the writer has
+  // added and deleted it offline.
   if (limits.delete && !exists) return undefined
   // Ben could hide a value in a sibling, and then delete the other siblings. So a delete that
   // leaves another value is also checked as an edit.
@@ -272,7 +275,10 @@ function addErrorOf(limited: LimitedWrite): string | undefined {
 const earlierOf = ({ write }: LimitedWrite, name: string): readonly EarlierField[] =>
   write.earlier?.filter(({ path }) => isSameData(path, [name])) ?? []
 
-/** A dropped field that a new entry sets, although no model has let the role do that. */
+/**
+ * Returns a field that the type no longer has, and that this new entry sets, although none of the
+ * earlier models let the role set it.
+ */
 function closedEarlierFieldOf(limited: LimitedWrite): string | undefined {
   const { write, who } = limited
   const isAllowed = (name: string): boolean =>
@@ -300,11 +306,14 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
     !Object.hasOwn(Object(after) as object, name)
   const isReadOnly = (name: string): boolean => !hasField(edit, name) && !isDropped(name)
   let field = forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined)
-  // The edit of an old tab may give an upgrade another result, and that a conflict.
+  // A role may not add or dismiss a conflict in a read-only field. The exception is an old tab's
+  // edit of the *original*, the entry in its old version: the app's `upgrade` then has another
+  // result, which may itself cause such a conflict.
   const contested = contestedFieldOf(effect, edit)
   if (contested !== undefined && isSameData(effect?.original('before'), effect?.original('after')))
     field ??= contested
-  // A write must not state a read-only field at all, even with that field's old value.
+  // A write must not set a read-only field at all, even to its old value. If Ben sets the address
+  // again while Ada has changed it offline, his later time would undo her change.
   if (edit !== true) field ??= effect?.statedFields(write.peerId).find(isReadOnly)
   if (field !== undefined) return `You may not change the field ${field}.`
   if (effect?.speaksForOthers(write.peerId) === true)

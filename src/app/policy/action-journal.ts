@@ -4,8 +4,8 @@
  * the servers loses the action's effects, only this journal has what the user had entered.
  *
  * A *sender* is one user on one device, and has one inbox. An action counts as *lost* if it is
- * neither in its inbox nor answered. It is put back with an empty `name`, and its real name in
- * `lost`.
+ * neither in its inbox nor answered. It is put back into the inbox with the field `lost`, which
+ * repeats its name.
  */
 import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'

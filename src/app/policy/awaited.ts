@@ -4,7 +4,8 @@
  */
 
 /**
- * An action's `waitsFor` lists kinds of `DevicePart`, such as `file`. `inTab` prefixes a kind whose
- * work only one tab has. `founding` prefixes the id of an earlier action that creates a team.
+ * An action's `waitsFor` lists kinds of `DevicePart`, which are the components that have unsent
+ * work of their own, such as `file` for the uploads. `inTab` prefixes a kind whose work only one
+ * tab has. `founding` prefixes the id of an earlier action that creates a team.
  */
 export const awaited = { inTab: '@tab ', founding: '@founding ' } as const

@@ -13,8 +13,9 @@ import { ActionJournal } from './action-journal.ts'
 import { elementsOf, fieldsOf } from './untrusted-json.ts'
 
 /**
- * How long a connected device waits for a new team. Its creation may never be answered: after a
- * refusal, it shares one write with the action that waits for it.
+ * How long a connected device holds an action back for the answer to an earlier action that creates
+ * a team. That answer may never come: if the inbox's write is refused, the next write has both
+ * actions, and so would wait for its own answer.
  */
 const foundingMsMax = 30_000
 
@@ -50,7 +51,8 @@ function dependencyOf(id: string): Dependency {
   }
   const isPerTab = id.startsWith(awaited.inTab)
   const kind = isPerTab ? id.slice(awaited.inTab.length) : id
-  // Files never wait for an action. Any other component is the app's own, and may wait for one.
+  // `mayAwaitWrites` has the outbox guard against a deadlock. Uploads never wait for an action, but
+  // any other kind of work is the app's own, and may wait for the action that waits for it.
   return { id, kind, isPerTab, mayAwaitWrites: id !== 'file' }
 }
 

@@ -15,9 +15,11 @@ export const replicaPolicy: ReplicaPolicy = {
   isSpareKey: isKeyOfRights,
   restorePointOf: key => {
     const name = reservedNameOf(key) ?? ''
-    // A restore lets nobody back in who has been erased since.
+    // `'both'` merges the chosen backup with the latest one, so a user who has been erased since
+    // the chosen time stays locked out.
     if (name.startsWith(reservedKeys.erasedUsers)) return 'both'
-    // A merge with the earlier accounts would revive each login whose tombstone has been reaped.
+    // Accounts come from the latest backup alone. If Ada has logged out since the chosen time, and
+    // the tombstone of her login has been reaped, a merge of both would revive that login.
     return name.startsWith(reservedKeys.accounts) && partsOf(key) !== undefined
       ? 'latest'
       : 'chosen'

@@ -19,7 +19,10 @@ import { elementsOf, fieldsOf, jsonOf } from './untrusted-json.ts'
  * each delete seven eighths.
  */
 const shares = {
-  /** A history record without values. Until it is stored, the queue keeps the deleted bytes. */
+  /**
+   * The history record of a delete, without the entry's values. Until it is stored, the queue of
+   * change events still has those values, so the delete has freed no space.
+   */
   bareHistory: 2 / 8,
   /** A user must be able to log in, to free space. */
   login: 3 / 8,

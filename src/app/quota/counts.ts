@@ -280,7 +280,7 @@ export class Counts {
       files: countsAllFiles,
       users
     } = account.isCounted ? scope : this.#firstScope(scope, id, roles)
-    // The flags are reset before the scan, so that a write during the scan sets them again.
+    // These two fields are reset before the scan, so that a write during the scan sets them again.
     const local = this.#localStateOf(account)
     if (countsEntries) local.doubtfulFreedBytes = 0
     if (countsEntries && countsAllFiles) local.hasChanged = false
@@ -345,7 +345,8 @@ export class Counts {
     const estimateBefore = account.entryBytes
     const subtractedBefore = subtracted.stored
     // The scan may miss a write that is validated and not stored yet. That write may also fail, and
-    // must not use up quota for good. So only this recount allows for it.
+    // must not use up quota for good. So this recount allows for its bytes, and the next one takes
+    // it as stored.
     const inFlight = added.validated - added.stored
     added.stored = added.validated
     const measured = await this.#measure(account, 'entries')

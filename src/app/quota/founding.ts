@@ -18,7 +18,10 @@ type Founded = readonly (readonly [team: string, atMs: number])[]
 /** A slot is reserved before its team has a list of members, and lasts this long without one. */
 const foundingMs = 600_000
 const dayMs = 86_400_000
-/** A deleted team leaves a tombstone for good, and its keys for a day. */
+/**
+ * How many teams a user may create and delete in a day, beyond her quota. Each costs the servers a
+ * tombstone for good, and its keys for a day.
+ */
 const deletedInDayMax = 10
 
 /** Reserves a slot for the team, unless it resolves to a refusal. It may be repeated. */

@@ -1,7 +1,7 @@
 /**
- * The history (audit log) of a team or user, which is an *account*, has a quota of its own, of the
- * same size as the account's. No user can delete a history record, and each delete adds one, so in
- * a shared quota no delete would free space.
+ * The quota for the history (audit log) of an *account*, which is a team or a user. It is as large
+ * as the account's own quota, and is counted separately. Each delete of an entry adds a history
+ * record, which no user can delete. So with one quota for both, a delete would free no space.
  *
  * A full history refuses no write. Its new records lack their values, and the log warns of that.
  */

@@ -67,8 +67,8 @@ export const ledgerOf = (peer: Peer): CodecCollection<Row> => rowsOf(peer, ledge
 
 /**
  * The list from which pages read an account's usage. It has one row, with the `count` of entries
- * and files together, and the quota as `bound`. It is a group of a list that the pages read anyway,
- * so their tickets need no further grant.
+ * and files together, and the quota as `bound`. It is a subscope of the team's list of members, or
+ * of the user's list of teams. Pages read those anyway, so their tickets need no further grant.
  */
 export const summaryOf = (peer: Peer, kind: 'team' | 'user', id: string): CodecCollection<Row> =>
   rowsOf(peer, kind === 'team' ? teamListName : userListName)

@@ -52,7 +52,7 @@ class EarlyRows<Value> {
     )
   }
 
-  /** True if the server has read this entry, or would have. */
+  /** True if the id is in the range that the server has read, whether or not the entry exists. */
   knows(id: string): boolean {
     if ('id' in this.#rendered) return id === this.#rendered.id
     const { from, to } = spanRead(this.#rendered)

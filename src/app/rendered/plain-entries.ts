@@ -13,8 +13,10 @@ import { printableJson } from '../../store/support/escape.ts'
 const warned = /* @__PURE__ */ new RecentMap<string, true>(1024)
 
 /**
- * Any user can store JSON that is nested too deeply, or has the number `1e999`. Such a row is left
- * out. A codec that gives a `Date` in every row is a mistake of the app, and throws.
+ * Returns the rows that JSON can carry, and leaves the others out with a warning. Any user can
+ * store JSON that is nested too deeply, or has the number `1e999`, and that must not break the
+ * page. But if all rows fail, and one for another reason, such as a codec that gives a `Date`, the
+ * app has a mistake, and this throws.
  */
 export function plainEntries<Value>(
   list: string,
@@ -39,7 +41,10 @@ export function plainEntries<Value>(
   return plain
 }
 
-/** A losing value that is no plain JSON must not hide its row. The page's own read will have it. */
+/**
+ * Copies a row's *remarks*, such as the losing values of its conflicts. If they are no plain JSON,
+ * the row is rendered without them, and the page's own read brings them later.
+ */
 function plainRemarks<Value>(remarks: Remarks<Value>): Remarks<Value> {
   try {
     return copyWithoutMinusZero(remarks)

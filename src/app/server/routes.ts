@@ -138,7 +138,9 @@ export class Routes {
     // The data of another cluster is that of another app, which once ran at the same address.
     const isOfThisApp = known.startsWith(knownData(cluster, ''))
     if (takesAllDevices || !isOfThisApp || known === knownData(cluster, authority)) return false
-    // A key without a time was made by an earlier release, and so before any that has one.
+    // A device that knows a newer key than this server's has met only an empty folder, which stood
+    // in for this one, so it is let in. A key without a time was made by an earlier release, and so
+    // counts as older than any key that has one.
     if (Number(headers.get(knownSinceHeader)) > keyMadeAtMs) return false
     logger.warn(
       `A browser says that it has data of this app from before the key in ${folder} was made. It ` +

@@ -36,7 +36,10 @@ export interface Store {
   readonly key: string
   readonly authority: string
   readonly keyMadeAtMs?: number | undefined
-  /** False while the folder may have taken the place of a lost volume. */
+  /**
+   * True if the server also admits the devices that have data from an earlier key of this app. It
+   * is false while the folder may have taken the place of a lost volume.
+   */
   readonly takesAllDevices: boolean
   readonly uploads: string
   readonly backup?: (AppBackup & { readonly uploads: UploadsBackup | undefined }) | undefined

@@ -1,8 +1,8 @@
 /** Wraps `localStorage`, which may be full or blocked, with a fallback in memory. */
 
 /**
- * The items that the browser has refused to store. The page's next session must know of a sign-out
- * too.
+ * The items that the browser has refused to store. They are kept for as long as the page lives, so
+ * that its next session still knows of a sign-out.
  */
 const unstored = new Map<string, string>()
 
@@ -16,7 +16,7 @@ export function writeItem(key: string, text: string | undefined): void {
     else localStorage.setItem(key, text)
   } catch {
     if (text !== undefined) unstored.set(key, text)
-    // A full storage must not go on naming the last user.
+    // The old value is removed, or a full storage would go on naming the last user as logged in.
     if (storedItem(key) !== undefined) localStorage.removeItem(key)
   }
 }

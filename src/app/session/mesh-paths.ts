@@ -16,9 +16,10 @@ export const healthPath = '/mesh/health'
 export const knownDataHeader = 'dynamesh-known-data'
 
 /**
- * In this header a page says when the key of that authority was made. A browser that has met only
- * the empty folder knows a newer key than that of the real volume, and is let in when the volume is
- * back.
+ * In this header a page says when the key of that authority was made. Say that the server runs for
+ * an hour without its volume, and makes a new key in the empty folder. A browser whose first visit
+ * is in that hour knows a newer key than the volume's. By this header it is let in when the volume
+ * is back.
  */
 export const knownSinceHeader = 'dynamesh-known-since'
 

@@ -144,8 +144,8 @@ class UserSession implements Session {
   async signOut(options?: Parameters<Session['signOut']>[0]): Promise<ForgetResult> {
     new OptionReader('signOut options', options, ['force', 'timeoutMs']).finish()
     this.#signOuts += 1
-    // A forced sign-out does not wait by default. Work that is accepted during a wait would be
-    // given up, and the user has not been told of it.
+    // A forced sign-out does not wait by default. The user has agreed to lose the work that is
+    // unsent now. Work that the device accepted during a wait could be lost too, without a warning.
     const timeoutMs = options?.timeoutMs ?? (options?.force === true ? 0 : undefined)
     const result = await this.peer
       .forget({ ...options, timeoutMs })

@@ -26,8 +26,8 @@ export const devicesOfUser = { connected: 100, most: 1000 } as const
 const unlistedLifetimeMs = 60_000
 const unlistedUsersMax = 10_000
 /**
- * How many periods of a ticket's lifetime an item is kept. The last ticket of a period ends with
- * the next one, and the third is for clocks that differ.
+ * For how many periods an item is kept. A ticket from the end of the item's own period is valid
+ * until the end of the second period. The third allows for clocks that differ.
  */
 const retainedPeriods = 3
 

@@ -4,7 +4,8 @@
  * name. An action's input is stored, and is in backups, but whoever reads that signature there
  * cannot join with it.
  *
- * A page does not load this file on demand: after a deploy, its script would be gone.
+ * Pages import this file statically. If it were loaded on demand, a page that has stayed open
+ * through a deploy would ask for a script that the server no longer has.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'

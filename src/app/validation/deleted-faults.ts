@@ -1,7 +1,8 @@
 /**
  * Remembers the entries that clients have deleted although they broke their schema. Ada deletes a
- * task whose title is longer than today's schema allows, and clicks "Undo". Her put adds no fault,
- * but a tombstone has no value by which the server could tell that.
+ * task whose title is longer than today's schema allows, and clicks "Undo". A write may keep a
+ * fault that the entry had, so her put is allowed. But the server has only a tombstone by then, and
+ * needs this memory to see that the fault is an old one.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'

@@ -3,8 +3,9 @@
  * from one of the next deploy. Ben adds a job offline, and that evening a deploy drops `colour`. His
  * write still has that field, and must not wait for a model that will never come.
  *
- * After a rollback, the fields of the later model look dropped too, and count again once it is back.
- * So the memory also has what that model forbade each role to do with them.
+ * After a rollback, the fields of the later model look dropped too. A value that is written to one
+ * of them takes effect when that model is deployed again. So the memory also says which roles that
+ * model kept from setting or editing each field, and those limits still apply.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { DataType } from '../../store/api/data-types.ts'

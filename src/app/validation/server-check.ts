@@ -128,7 +128,10 @@ function verdictOf(
   return rejected(fault) ?? verdictOnEntry(collection, checked, roles, memory)
 }
 
-/** A forwarding address is no entry. Whoever may move entries away may leave one. */
+/**
+ * Checks a *forwarding address*, the note that a moved entry leaves behind to say where it went. It
+ * is no entry, so no schema applies. Any role that may delete entries may write one.
+ */
 function faultOfAddress(
   { limits }: CheckedCollection,
   { written }: CheckedWrite,
@@ -142,11 +145,15 @@ function faultOfAddress(
   return isAddress ? undefined : 'The value is no forwarding address.'
 }
 
-/** Ben has edited a job offline, which Ada has taken to another team. It must not be in both. */
+/**
+ * Refuses an edit of an entry that has been moved to other users. Ben edits a job offline, while
+ * Ada moves it to another team. His write would revive the job here, so it would be in both.
+ */
 function faultOfLateEdit({ after, written }: CheckedWrite): string | undefined {
   const own = after.siblings.find(({ request }) => request === written.request)
   if (own?.value === undefined) return undefined
-  // A new entry under the same id has replaced none of the writes that the move has.
+  // An edit of the moved entry supersedes a write that the move's tombstone supersedes too. A new
+  // entry under the same id shares no such write, and is allowed.
   const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
     superseded.some(
       moved =>
@@ -194,7 +201,9 @@ function verdictOnEntry(
     const limits = collection.limits.get(role)
     return limits === undefined ? [] : [{ role, limits }]
   })
-  // A modified client could pick a coordinator that has missed the entry, and add it anew.
+  // `mayLag` says that this server may lack writes of the entry, so it must read from the others
+  // first. Otherwise a modified client could pick a coordinator that has missed the entry, and pass
+  // a forbidden edit off as an add.
   if (limited.length > 0 && checked.mayLag) return mustAskOtherServers
   const write = writeToValidate({
     ...changeOf(checked),

@@ -1,6 +1,7 @@
 /**
  * A decorator for the file storage, which reports each upload, copy and delete to the continuous
- * backup. An upload is acknowledged only when the backup has it, or is unreachable.
+ * backup. A device's upload is acknowledged only when the backup has the file, or when the backup
+ * is unreachable.
  */
 import {
   arrivalsFolder,
