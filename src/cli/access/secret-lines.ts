@@ -1,7 +1,8 @@
 /**
  * Parses the cluster secrets in the text of a file or a variable: one on each line, between
  * comments. A secret derives the cluster's key, so a line is taken as it is written or refused, and
- * never cleaned. An error names the line, and never quotes it.
+ * never cleaned. An error names the line, and never quotes it. A line that only looks like a
+ * mistake is taken if it begins with the escape `exactMark`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { CREATED_SECRET, secretRefusal } from '../../store/engine/input/secret.ts'

@@ -439,7 +439,9 @@ async function peerOptions(
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['r', 'w', 'weight']),
     keysMax: invocation.number('keys-max'),
-    // The flag's parser has stripped one mark, and the peer strips one too.
+    // `exactMark` is the escape that says "take this name as it is written". The flag's parser
+    // strips one such mark, and so does the peer. So one is added here, and the peer gets the name
+    // as it was parsed.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
 }

@@ -124,8 +124,9 @@ async function withDiskWarning(
   const { persistent, location, isDiskLow = false } = status.storage
   if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
-  // A large storage leaves space for a compaction, and so reports `isDiskLow` before it reaches the
-  // reserve. Its disk then counts as full at three times the reserve.
+  // The *reserve* is the free space below which a storage refuses ordinary writes. A large storage
+  // also leaves space for a compaction, and so reports `isDiskLow` earlier. Its disk then counts as
+  // full at three times the reserve. Its disk then counts as full at three times the reserve.
   const fullBelowBytes = diskReserveBytesDefault * (isDiskLow ? 3 : 1)
   if (freeBytes >= fullBelowBytes) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`

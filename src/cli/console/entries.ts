@@ -77,8 +77,8 @@ export async function editEntry(
 }
 
 /**
- * Deletes the version that the operator has seen, whose causal context is `context`. A user's later
- * edit keeps the entry.
+ * Deletes the version that the operator has seen, whose causal context is `context`. If a user has
+ * edited the entry since then, it stays.
  */
 export async function deleteEntry(
   store: Store,

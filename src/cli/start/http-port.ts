@@ -39,8 +39,8 @@ export interface OpenHttpPort {
 }
 
 /**
- * Checks the port and reads its files. To be called before the peer joins: a start that fails
- * afterwards leaves a member behind.
+ * Checks the port and reads its files. Call this before the peer joins: if the start failed
+ * afterwards, the cluster would still list the peer as a member.
  */
 export async function httpPort(
   invocation: Invocation,

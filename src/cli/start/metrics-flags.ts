@@ -4,8 +4,8 @@ import type { Invocation } from '../shell/invocation/command.ts'
 import { checkPort, hostAddress } from './listen.ts'
 
 /**
- * Checks that the port is free. Call this before the peer joins: a start that fails afterwards
- * leaves a member behind.
+ * Checks that the port is free. Call this before the peer joins: if the start failed afterwards,
+ * the cluster would still list the peer as a member.
  */
 export async function checkMetricsPort(invocation: Invocation): Promise<void> {
   const port = invocation.number('metrics-port')

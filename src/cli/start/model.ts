@@ -10,7 +10,7 @@ import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /**
  * Loads the model, and returns a function that installs it on the peer. Call this before the peer
- * joins: a start that fails afterwards leaves a member behind.
+ * joins: if the start failed afterwards, the cluster would still list the peer as a member.
  */
 export async function enforcing(terminal: Terminal, file: string): Promise<(peer: Peer) => void> {
   const rules = await serversModelIn(terminal, file)

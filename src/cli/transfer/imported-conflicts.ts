@@ -1,9 +1,14 @@
-/** Reads the `conflicts` of an exported record, which an import gives to its entry again. */
+/**
+ * Reads the `conflicts` of an exported record, which an import gives to its entry again. Each is a
+ * *loser*: a value of a field that has lost to a concurrent edit.
+ */
 import type { Loser } from '../../store/crdt/added-conflicts.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { bad } from './faults.ts'
 
-/** `input` is JSON text in a cell of CSV. Throws what is wrong. */
+/**
+ * `input` is the record's field, or its JSON text from a cell of CSV. Throws if it is malformed.
+ */
 export function losersIn(input: unknown): readonly Loser[] | undefined {
   if (input === undefined || input === null) return undefined
   const conflicts = typeof input === 'string' ? parsed(input) : input

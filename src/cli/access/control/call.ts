@@ -27,8 +27,8 @@ import { encodeFrame, headBytesMax } from '../../../platforms/nodejs/control/fra
 import type { Plain } from '../../../platforms/nodejs/control/plain.ts'
 
 /**
- * An `import` would also load the module's WebSocket client, which is a quarter of the time of a
- * command.
+ * An `import` of `node:http` would also load its WebSocket client, which takes a quarter of a
+ * command's time.
  */
 const { request: httpRequest } = process.getBuiltinModule('node:http')
 

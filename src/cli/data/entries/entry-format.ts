@@ -1,7 +1,8 @@
 /**
  * Reads and edits an entry in a command, which has only gets and puts of bytes. The code that makes
  * the bytes is that of a collection, so an edit merges with a user's like any other. *Siblings* are
- * an entry's concurrent values, and an *actor* is a writer's id inside a CRDT value.
+ * an entry's concurrent values, and an *actor* is a writer's id inside a CRDT value. A *loser* is a
+ * value of a field that has lost to a concurrent edit, and that the entry keeps as a conflict.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { PeerStatus } from '../../../store/api/status.ts'
@@ -48,7 +49,10 @@ const random = {
     return taken
   }
 }
-/** All commands count as one device, so that an entry drops the actors of earlier commands. */
+/**
+ * All commands count as one device. An edit can then drop the actors of earlier commands, so an
+ * entry does not grow with each command that edits it.
+ */
 const device = { peerId: 'command line', hasRefused: false }
 
 export type ClusterNames = Pick<PeerStatus, 'cluster' | 'firstCluster'>

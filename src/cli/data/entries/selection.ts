@@ -133,8 +133,9 @@ function failWithoutRules(flag: string): never {
 }
 
 /**
- * The log of a shared document goes with the document's key. That may be a plain key like
- * `notes:7/readme`, which a grant for the list `notes:7` covers too.
+ * True if the selection has this key. A shared document's *log*, the list of its edits, is selected
+ * together with the document's key. That may be a plain key like `notes:7/readme`, which counts as
+ * part of the list `notes:7`, as it does for a grant.
  */
 export function isSelected({ has, hasEntry }: Selection, key: Uint8Array): boolean {
   const [list, id = ''] = listAndIdOf(key)

@@ -32,7 +32,8 @@ export async function modelOf(
   const exports = await exportsOf(namedPath(terminal, file), file)
   const rules = onlyModelIn(exports, file)
   if (rules !== undefined) {
-    // A model has no keys, so the module may add its encrypted collections.
+    // A model has no encryption keys. So the module may also export its encrypted collections, with
+    // their keys, in `collections`.
     const withKeys = listedIn(exports).filter(
       ({ name }) => rules.model?.collections.get(name)?.encrypted !== undefined
     )
@@ -84,9 +85,10 @@ async function exportsOf(path: string, file: string): Promise<object> {
 }
 
 /**
- * The model gets this program's copy of dynamesh, so that its types fit the code that merges them,
- * and it needs no `node_modules` on a server. An app with a bundler may import `./task` or
- * `./task.js` for the file `task.ts`.
+ * Resolves the imports of the model's module. `dynamesh` leads to this program's own copy, so the
+ * model's data types fit the code that merges them, and a server needs no `node_modules`. An app
+ * with a bundler may import `./task` or `./task.js` for the file `task.ts`, so those endings are
+ * tried too.
  */
 const resolve: ResolveHookSync = (specifier, context, next) => {
   if (/^dynamesh(\/|$)/.test(specifier))

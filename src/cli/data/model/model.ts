@@ -21,7 +21,8 @@ export class Model {
   readonly #declarations: readonly Declaration[]
 
   constructor(file: string, declarations: readonly Declaration[], rules?: CheckedRules) {
-    // An undo must not roll back the history records of a mistake.
+    // The histories are left out, so that `dynamesh undo` does not erase the record of the mistake
+    // that it undoes.
     this.teamCollections = rules && [...rules.teamCollections].filter(name => !isHistory(name))
     this.privateCollections = rules && [...rules.private.keys()].filter(name => !isHistory(name))
     this.#definition = rules?.model

@@ -1,6 +1,7 @@
 /**
- * Copies `web/starter/` or `web/starter-p2p/` into a folder. Files that tools would take for this
- * package's own end in `.template` there, and the starter calls itself `my-app`.
+ * Copies `web/starter/` or `web/starter-p2p/` into a folder. In those templates, a file that tools
+ * would mistake for one of this package's own has the ending `.template`, which the copy drops. The
+ * copy also replaces the name `my-app` by that of the new app.
  */
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'

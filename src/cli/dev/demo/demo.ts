@@ -72,7 +72,7 @@ export class Demo {
   static async start(options: DemoOptions): Promise<Demo> {
     await refuseIfRunning(options.folder, options.signal)
     const plans = await planEdges(options.folder, options.peers)
-    // A run without servers keeps their ports for the next run with servers.
+    // A run without servers saves no layout, so the next run with servers finds their old ports.
     if (plans.length > 0) await saveLayout(options.folder, plans)
     const demo = new Demo(plans, await demoSecret(options.folder), options)
     const giveUp = (): void => demo.kill()

@@ -1,4 +1,8 @@
-/** The jobs that `worker-pool.ts` gives to a thread: to run some seeds, or to shrink a failing one. */
+/**
+ * The jobs that `worker-pool.ts` gives to a thread of the simulator: to run some *seeds*, each of
+ * which determines one simulated run, or to *shrink* a failing run to the fewest calls, peers and
+ * faults that still fail.
+ */
 import { parentPort } from 'node:worker_threads'
 import type { SimulationResult } from '../../../simulation/run/simulation-api.ts'
 import {
@@ -14,7 +18,7 @@ export type Job<Options = RunOptions> =
   | { readonly type: 'run'; readonly runs: readonly Options[] }
   | { readonly type: 'shrink'; readonly options: Options; readonly runsMax: number }
 
-/** A run that is reported by itself. */
+/** A run that the report shows in detail, and not only in its totals. */
 export interface ReportedRun {
   readonly options: RunOptions
   readonly result: SimulationResult

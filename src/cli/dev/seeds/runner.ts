@@ -1,4 +1,7 @@
-/** Runs the seeds that a command line asks for, shrinks those that fail, and prints the report. */
+/**
+ * Runs the simulations that a command line asks for, and prints the report. A *seed* determines one
+ * run. A run that fails is *shrunk* to fewer calls, peers and faults, with which it still fails.
+ */
 import { availableParallelism } from 'node:os'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { printableJson } from '../../../store/support/escape.ts'

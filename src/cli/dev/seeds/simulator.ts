@@ -1,6 +1,7 @@
 /**
- * What the runner of seeds must know about the runs that it starts. `dynamesh simulate` gives it
- * a ring. In a clone, `npm run simulate` gives the same runner the stories of `test/stories/` too.
+ * What `runner.ts` must know about the simulations that it starts. `dynamesh simulate` gives it the
+ * simulation of a ring. In a clone, `npm run simulate` also gives it the *stories* of
+ * `test/stories/`, which are further scenarios, such as those of devices and groups.
  */
 import type { SimulationOptions } from '../../../simulation/run/simulation-api.ts'
 

@@ -1,4 +1,4 @@
-/** A thread of `dynamesh simulate`. It runs rings. */
+/** A worker thread of `dynamesh simulate`. It simulates one ring for each seed that it is given. */
 import { simulate } from '../../../simulation/simulate.ts'
 import { serveJobs } from './jobs.ts'
 

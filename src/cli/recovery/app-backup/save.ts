@@ -1,7 +1,8 @@
 /**
  * Saves the folder of a running app as a `.tar.gz`: its *label* (a small file with the cluster's
- * name and public key), the store's backup, the app's own files, and the uploads. They are read in
- * this order, so the backup has the account and the photo of every entry.
+ * name and public key), the store's backup, the app's own files, and the uploads. The store is read
+ * first. An entry is written after its user's account and its photo, so the files that are read
+ * later have both for every saved entry.
  */
 import { createWriteStream } from 'node:fs'
 import { lstat, mkdtemp, open, rm, stat } from 'node:fs/promises'

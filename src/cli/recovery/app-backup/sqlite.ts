@@ -19,8 +19,9 @@ import { reasonOf } from '../../../store/support/text.ts'
 import type { LocalAccess } from '../../access/access.ts'
 
 /**
- * The snapshot's code runs in this process. A command holds no lock of SQLite that it could lose,
- * so it needs no child process.
+ * The functions that copy a database, which exist as source text so that a child process can run
+ * them. An app needs such a process, or it could lose its own locks of SQLite. A command holds no
+ * such lock, so it runs them in its own process.
  */
 const snapshot = runInThisContext(sqliteSnapshotSource) as SqliteSnapshot
 const busyMs = 30_000

@@ -81,8 +81,9 @@ export async function returningTeam(
       'ERR_NOT_FOUND',
       'All members of this team are erased, so it stays deleted. Nothing was changed.'
     )
-  // Erased members come back too, with an order for a back end to erase them again. Only a back end
-  // knows the roles, and so who succeeds an erased admin. She is locked out meanwhile.
+  // A member whose account has been erased comes back too, together with a request (an *order*) for
+  // a back end to erase her again. Only a back end knows the roles, and so who succeeds her if she
+  // was the admin. She stays locked out meanwhile.
   const orders = await read(
     erasedMembers.map(user => keyBytes([ordersList, `${hashOf(user)}:${team}`]))
   )

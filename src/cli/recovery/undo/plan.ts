@@ -118,8 +118,9 @@ export async function planUndo(planning: Planning): Promise<Plan> {
 }
 
 /**
- * Refuses the keys of memberships and devices. An old row would give a removed member her place
- * again, and revoking a user's tickets needs each record of her devices.
+ * Refuses the keys of memberships and devices. An old row of a team would give a removed member her
+ * place again. An old list of a user's devices would lack the newer ones, whose tickets could then
+ * not be revoked.
  */
 function mustBeAppData(key: Uint8Array): void {
   const name = reservedNameOf(key) ?? ''
@@ -242,11 +243,14 @@ interface Wanted {
 }
 
 /**
- * Returns the bytes that bring an entry back to `value`. Say that Ben is offline with the wrong
- * amount, and ticks the entry off. When his write arrives, the backup's bytes would lose to that
- * amount, which is newer. So an entry that exists gets a new edit that sets the old value. A
- * deleted entry gets its old state instead. With a new edit, the counts in Ben's copy would be
- * added to the restored counts, and so be doubled.
+ * Returns the bytes that bring an entry back to `value`.
+ *
+ * An entry that exists gets a new edit that sets the old value. Say that Ben is offline with the
+ * wrong amount, and ticks the entry off. When his write arrives, the backup's own bytes would lose
+ * to that amount, which is newer.
+ *
+ * A deleted entry gets the backup's own bytes instead. A new edit would count its counters up from
+ * zero. The counts in Ben's copy would then be added to those, and so be doubled.
  */
 function editedBack(
   format: EntryFormat,

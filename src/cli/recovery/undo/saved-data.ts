@@ -183,7 +183,10 @@ export function listOf(key: Uint8Array): string | undefined {
   return list && decodeUtf8(list)
 }
 
-/** The last part of a large copy has only the sizes of its values. Those are left out. */
+/**
+ * Returns the concurrent values of a record. A backup splits a large record into parts, of which
+ * the last has only the sizes of the values. A sibling that has only a size is left out.
+ */
 export function siblingsIn(record: StoredRecord): Siblings {
   return maximalSiblings(record)
     .filter(isAtHand)

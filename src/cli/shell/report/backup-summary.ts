@@ -42,7 +42,10 @@ export async function checkBackup(
   return summary
 }
 
-/** Says how far a backup has been read. The backup of a newcomer has no estimate of its copies. */
+/**
+ * Says how far a backup has been read. A backup has no estimate of its copies if its peer had not
+ * finished its first sync.
+ */
 export function copiesText(done: number, { copies }: Pick<BackupHead, 'copies'>): string {
   return copies === unknownCopies ? `${done} copies` : `${done} of about ${copies} copies`
 }

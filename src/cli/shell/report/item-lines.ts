@@ -13,8 +13,8 @@ import { keyText, printable } from '../../../store/support/escape.ts'
 import { conflictLines } from './conflict-lines.ts'
 
 /**
- * One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own.
- * An entry's conflicts follow in its line.
+ * One line for each value, each beginning with `mark`. Line breaks in a value are escaped, so
+ * stored text cannot pass for a line of its own. An entry's conflicts follow in its line.
  */
 export function itemLines({ item, siblings }: ListItem, mark = ''): string {
   const values = readableIn(siblings)

@@ -3,7 +3,8 @@
  * so the rows wait in a temporary file.
  *
  * An object gets a column for each field. `ownColumns` are the columns that are no fields: the
- * list, the id, the expiry, the conflicts, the issues, and `value`, which holds an entry that does not fit into columns.
+ * list, the id, the expiry, the conflicts, the issues, and `value`, which holds an entry that does
+ * not fit into columns.
  */
 import { open } from 'node:fs/promises'
 import { csvLines } from '../../../app/csv/write.ts'
