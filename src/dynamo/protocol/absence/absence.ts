@@ -68,7 +68,10 @@ export class Absence extends Machine<AbsenceDependencies> {
   #checkpoint: ContactCheckpoint | undefined
   /** True if the last run ended while it still doubted its copies. */
   #wasInDoubt: boolean
-  /** True once anti-entropy has had time to deliver what the last run could not. */
+  /**
+   * True once this peer has been in contact for so long that anti-entropy has delivered the writes
+   * which its last run left without copies or hints. Until then, `confirmedMs` stands still.
+   */
   #hasAntiEntropyRun = false
   /** When the present unbroken contact with other members began. */
   #contactSinceMs = 0
@@ -107,8 +110,8 @@ export class Absence extends Machine<AbsenceDependencies> {
   }
 
   /**
-   * Records that another owner lacks a copy that has no hint. So what that owner lacks need not
-   * have been deleted.
+   * Records that another owner has missed a write, and gets no hint for it. That owner is no
+   * voucher any more: if it lacks a value later, that does not prove that the value was deleted.
    */
   missedBy(peer: PeerId): void {
     if (this.vouchers.remove(peer)) this.#writeCheckpoint()
@@ -184,7 +187,8 @@ export class Absence extends Machine<AbsenceDependencies> {
 
   /**
    * Marks all deletes as known if this peer is the whole cluster, and so cannot be away from it.
-   * Its writes have no hints, so it must not discard them later.
+   * Otherwise it would doubt its copies when it meets a member, and might discard writes that no
+   * other peer has: with no other owner, they have got no hints.
    */
   #advanceIfAlone(): void {
     if (this.#isAlone) this.#markDeletesKnown()
@@ -232,7 +236,9 @@ export class Absence extends Machine<AbsenceDependencies> {
     if (this.dependencies.membership.status === 'left') return
     this.count += 1
     const { member, time, routing } = this.dependencies
-    // A full replica has shown its copies all along. Catching up brings the graves that it lacks.
+    // A client has no copies to doubt. A full replica goes on serving its copies, as it did while
+    // it was away. It learns the missed deletes when it catches up with another member, which sends
+    // it their graves.
     if (member === undefined || isFullyReplicated(routing.ring())) {
       // After a suspension, no member has reported the cluster time yet.
       if (reportedMs > time.latestMs) time.follow(reportedMs)

@@ -4,9 +4,9 @@
  * left. Members that miss this would wait for it for ever, so it stays until one heir has its whole
  * view on disk, or for {@link departureAckTimeoutMs}. Then it drops its copies.
  *
- * The last member keeps its copies. If all leave at once, the ring is left with one of them, which
- * goes after the others. A peer that became the last because an heir was evicted stays, since that
- * heir may come back.
+ * The last member keeps its copies. If all members leave at once, one of them stays in the ring as
+ * the heir of the others, and leaves last. A peer that became the last because an heir was evicted
+ * stays, since that heir may come back.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isTransientClient } from '../../core/members/member-record.ts'
@@ -96,8 +96,9 @@ export class Departure extends Machine<DepartureDependencies> {
     transfer.dropAll()
     yield* this.#waitUntil(() => !transfer.isRunning)
     this.areCopiesWithHeirs = true
-    // `dropAll` may have found a copy whose index row was damaged, which no heir has confirmed.
-    // That copy has got a hint, whose delivery is awaited.
+    // A transfer finds the copies by their rows in the Merkle index, so it misses a copy whose
+    // index row is damaged. If `dropAll` has come upon such a row, the repair of that row has given
+    // the copy a hint. Its delivery is awaited, because no heir has confirmed that copy.
     yield* this.#waitUntil(() => hints.waiting().length === 0, this.nowMs + departureAckTimeoutMs)
   }
 

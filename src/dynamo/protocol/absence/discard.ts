@@ -20,13 +20,14 @@ import type { RowChange } from '../replica/row-operation.ts'
 import { updateAll } from '../replica/row-walk.ts'
 
 /**
- * The copies to discard: those in `partitions` that were created before the return. Their epoch
- * (`replica/epoch-lease.ts`) is below `keptFrom`.
+ * The copies to discard: those in `partitions` that were created before the return. Each new copy
+ * gets the next number of a counter, its *epoch* (`replica/epoch-lease.ts`). So those are the
+ * copies whose epoch is below `keptFrom`.
  */
 interface Extent {
   readonly keptFrom: number
   readonly partitions: ReadonlySet<number>
-  /** See `ContactCheckpoint`. */
+  /** Every put that was coordinated here up to this cluster time has its copies or its hints. */
   readonly confirmedMs: number
 }
 

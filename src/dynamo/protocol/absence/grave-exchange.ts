@@ -196,7 +196,8 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
    */
   *take(graves: readonly Grave[]): Task<boolean> {
     const { time } = this.dependencies
-    // Drop the graves with impossibly high stamps, and let none be dated (`dugMs`) in the future.
+    // A *stamp* is a logical time in a context. A grave with an impossibly high one is dropped. The
+    // time at which a tombstone was reaped (`dugMs`) is capped at the present cluster time.
     const plausible = graves
       .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))

@@ -55,7 +55,8 @@ export class Rejoin extends Machine<RejoinDependencies> {
   /** The id of this recovery's pings, by which their pongs are told from other pongs. */
   readonly #pingId = this.io.nextId()
   /**
-   * The next epoch when the doubt began. A copy of this or a later epoch is newer than the absence.
+   * Each new copy gets the next number of a counter, its *epoch*. This was the next one when the
+   * doubt began, so a copy of this or a later epoch is newer than the absence.
    */
   readonly #firstEpochToKeep = this.dependencies.lease.next
   /** The membership's fingerprint from before the absence, or empty if that is not known. */
@@ -92,7 +93,8 @@ export class Rejoin extends Machine<RejoinDependencies> {
 
   replied(from: PeerId, { id, timeMs, gravesMs, mayVouch, gaps }: MessageOf<'pong'>): void {
     if (id !== this.#pingId || !otherMembers(this.dependencies.routing).includes(from)) return
-    // The member's graves begin at `timeMs - gravesMs`, which may be too late for this absence.
+    // The member's graves begin at the cluster time `timeMs - gravesMs`. It counts as *graveless*
+    // if that is too late to cover this peer's absence.
     const isGraveless = this.dependencies.absence.isFarAhead(timeMs - gravesMs)
     // A graveless member that doubts or lacks copies may be able to refill more partitions in a
     // moment, so it is asked again.

@@ -43,16 +43,16 @@ export interface ListPlaces {
 const wallTimeMax = 2 ** 52
 
 /**
- * The most watermarks of a write: one for each server that may have coordinated the lost writes of
- * its key.
+ * The most watermarks (see `confirmedSeen`) of a write: one for each server that may have
+ * coordinated the lost writes of its key.
  */
 const watermarksMax = 3
 
 /**
- * Returns the part of a client's context that `copy` confirms. The rest may be writes that a
- * restore has lost. That rest is recorded in *watermarks*, each an actor with the highest counter
- * that the client has seen (`dynamo/core/versions/lost-dots.ts`). The dots of `self` get none,
- * since a restored replica has a new id.
+ * Returns the part of a client's context that `copy` confirms. The rest may be writes that the
+ * owners lost when they were restored from a backup. That rest is recorded in *watermarks*, each an
+ * actor with the highest counter that the client has seen (`dynamo/core/versions/lost-dots.ts`).
+ * The dots of `self` get none, since a restored replica has a new id.
  */
 export function confirmedSeen(
   client: PeerId,
@@ -127,9 +127,11 @@ function confirmedContext(
 }
 
 /**
- * Replaces each dot that no `known` context confirms by a placeholder, because a retry, or a record
- * that travels in parts, would put it into contexts. The request id stays, because readers may hold
- * that write, and only its id tells them that it is superseded.
+ * `writes` are those that a client's write claims to supersede, each a request id with a dot. This
+ * replaces each dot that no `known` context confirms by a placeholder. Otherwise a forged dot could
+ * get into a context after all: a retry, or a record that travels in parts, builds a context from
+ * such dots. The request id stays, because readers may hold that write, and only its id tells them
+ * that it is superseded.
  */
 function confirmedWrites(
   writes: readonly SupersededWrite[],

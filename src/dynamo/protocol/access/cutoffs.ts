@@ -24,8 +24,8 @@ import { parts as wireParts, type Cutoff, type MessageOf } from '../wire/message
 import { SignedList, type SignedListOptions, type SignedListDependencies } from './signed-list.ts'
 
 /**
- * Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only
- * for a moment in each hour.
+ * A cutoff is kept until a full hour (`untilMs`). So members whose clocks differ a little disagree
+ * about their lists only for a moment in each hour.
  */
 export const hourMs = 3_600_000
 /** When a client that has not shown a new ticket is told again. */
@@ -69,8 +69,11 @@ export class Cutoffs extends Machine<CutoffsDependencies> {
   }
 
   /**
-   * True for a client's ticket that no longer counts. Any user can claim a server's peer id to the
-   * app, so tickets of other roles are never ended.
+   * True for a client's ticket that no longer counts. That includes one which `islands` refuses: an
+   * *island* is a server that is cut off, and the tickets that it issues count only there.
+   *
+   * Tickets of other roles are never ended. Otherwise Eve could give the app a server's peer id as
+   * that of her device, and a cutoff of her device would lock that server out.
    */
   ends(peer: PeerId, terms: TicketTerms): boolean {
     const { role, issuedMs } = terms
@@ -81,8 +84,9 @@ export class Cutoffs extends Machine<CutoffsDependencies> {
   }
 
   /**
-   * Ends the tickets of all clients at this peer alone, and without a grace period. A clock that
-   * was set back must not end those that are issued from now on.
+   * Ends the tickets of all clients at this peer alone, and without a grace period. It covers the
+   * tickets that were issued up to `atMs`, but that time is capped at the present. Otherwise, after
+   * the clock was set back, the tickets that are issued from now on would be ended too.
    */
   endAllUntil(atMs: number): void {
     const { gate } = this.dependencies

@@ -181,15 +181,16 @@ export class Gate extends Machine<GateDependencies> {
 
   /**
    * Whether a checked member record may enter the view. A revoked peer stays evicted, and only an
-   * operator evicts any other durable member. A record about this peer always enters, so that it is
-   * refuted.
+   * operator evicts any other durable member. A record about this peer itself enters, unless this
+   * peer is a client, so that it can refute the record with a newer one.
    */
   accepts(record: MemberRecord): boolean {
     const { self, revocations, membership } = this.dependencies
     if (record.peerId === self) return !this.isClient
     if (revocations.has(record.peerId)) return isGone(record.status)
     if (record.status !== 'evicted' || this.isOperator(record.ticket)) return true
-    // Any member may evict a peer that is not durable. The evictor may lie, so the view must agree.
+    // Any member may evict a peer that is not durable. An evictor could falsely call a server not
+    // durable, so the peer's record in the view here must not say otherwise.
     return !record.durable && membership.view.get(record.peerId)?.durable !== true
   }
 

@@ -108,8 +108,8 @@ export class Quotas {
   }
 
   /**
-   * Returns how many requests this message counts as. A read goes to every owner, so each of its
-   * messages counts as a fraction.
+   * Returns how many requests this message counts as. A read goes to every owner, so with three
+   * owners each of its messages counts as a third.
    */
   #weightOf(request: ClientRequest): number {
     if (request.type === 'handoff') return request.entries.length

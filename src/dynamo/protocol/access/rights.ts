@@ -93,8 +93,9 @@ export class Rights extends Machine<RightsDependencies> {
   }
 
   /**
-   * The leases on keys, and those on lists, that a peer may hold. A lease outlasts its watch, so a
-   * client gets twice its watches.
+   * How many leases on keys a peer may hold here, and how many on lists. A *lease* is the
+   * subscription behind a watch, and may stay until it expires after that watch has ended. So a
+   * client may have twice as many leases as its ticket allows watches.
    */
   leasesMax(peer: PeerId): number {
     const terms = this.dependencies.gate.clients.get(peer)?.terms

@@ -66,7 +66,8 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     if (!admission.mayStart()) return this.#timer.after(admission.waitMs())
     const candidates = expectedAmong(routing, this.#allCoOwners())
     const coOwners = this.#withoutQuiet(candidates)
-    // The pace must not drop as co-owners become quiet, or the last one would wait several rounds.
+    // Quiet co-owners still count for the pace. Otherwise the pauses would grow as one co-owner
+    // after the other becomes quiet, and the last one would wait several rounds for its turn.
     const comparisonsPerRound = coOwners.length > 1 ? candidates.length : 1
     const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / comparisonsPerRound)
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
@@ -145,7 +146,8 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     }
     const persistent = found.lacking.filter(difference => seen.has(nameOf(difference)))
     if (persistent.length === 0) {
-      // Any differences were only writes under way, so the co-owner can vouch for the copies here.
+      // Any differences were only writes under way, so the co-owner holds the copies that are here.
+      // `absence` notes that, to know which copies could be fetched again after a long absence.
       if (isComplete) absence.heldBy(peer, sharedPartitions(routing, peer))
       return
     }

@@ -4,7 +4,8 @@
  *
  * A row that is still known in memory is written again. Any other is deleted, so that the next
  * start sees the same and anti-entropy brings it from the other owners. A copy that comes back gets
- * a new epoch, because the old one's writes are no longer known.
+ * a new epoch (see below), because this peer no longer knows which numbers it gave out under the
+ * old one.
  *
  * Rows that are found damaged at the start are not in memory. Members are then learnt from other
  * peers again, and the peer takes a new replica id if it may have forgotten what it minted

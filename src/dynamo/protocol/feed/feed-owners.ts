@@ -27,9 +27,9 @@ import { fetchOf, type KeyCopy, type Message, type MessageOf } from '../wire/mes
 import { unpackItems } from './page-items.ts'
 
 /**
- * The timeout for an owner's answer. An owner counts a list before its first answer, and may have
- * many readers. A retry would only add to its work, so the timeout is long, and doubles each time
- * it expires. The failure detector finds a dead owner much sooner.
+ * The timeout for an owner's answer. An owner scans the whole list for its hashes before its first
+ * answer, and may have many readers. A retry would only add to its work, so the timeout is long,
+ * and doubles each time it expires. The failure detector finds a dead owner much sooner.
  */
 const answerTimeoutMs = { least: 5000, most: 60_000 } as const
 

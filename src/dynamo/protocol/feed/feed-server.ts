@@ -59,8 +59,10 @@ const requestLaneBytesMax = 64 * 1024
  */
 const smallBatchRows = 32
 /**
- * A reader that catches up skips states. Its own unacknowledged write may be among them, so each
- * item names this many earlier writes.
+ * In a catch-up, an item's list of the writes that it has superseded is cut to this many, and not
+ * left out. A reader gets only an item's latest record. Say that Ada's write was stored but never
+ * acknowledged to her, and Ben has replaced it since. Ada can tell that her write has arrived only
+ * if his record names it.
  */
 const skippedWritesMax = 8
 /** For so long after a restart, an owner may still lack writes that others keep for it. */
@@ -87,7 +89,10 @@ interface PageContent {
 
 type ResetPage = Omit<PageContent, 'position'>
 
-/** A page, and how far its list had got when the page was begun. */
+/**
+ * A page of a reset, and how far its list had got when the page was begun. The list's *tally* has
+ * its running hashes, and counts its `changes`.
+ */
 interface CachedPage {
   readonly page: ResetPage
   readonly tally: ListTally | undefined
@@ -126,8 +131,8 @@ export class FeedServer extends Machine<FeedServerDependencies> {
   #startedMs = Number.NEGATIVE_INFINITY
 
   /**
-   * `hasRunBefore` is false for a new peer, which serves no feed until it has been given its
-   * copies.
+   * Notes the time of a restart, for `#compareOnce`. `hasRunBefore` is false for a new peer. It
+   * needs no such comparison, because it serves no feed until it has been given its copies.
    */
   start(hasRunBefore: boolean): void {
     if (hasRunBefore) this.#startedMs = this.nowMs
@@ -197,9 +202,11 @@ export class FeedServer extends Machine<FeedServerDependencies> {
     if (typeof start === 'string' || content === 'unknown') return lagStatus
     const { position, items, last } = content
     const reachesPresent = last === undefined && position.number === present.number
-    // A page that reaches the present with another hash has passed a hole in the log.
+    // A *hole* is a change of the list that the log lacks. A page that reaches the present with
+    // another hash than the list's has passed one.
     const isEnd = reachesPresent && position.sum === present.sum
-    // The position that the last page began at is forgotten, because a hole may follow it.
+    // After the last page, the position that it began at is forgotten. A hole may follow that
+    // position, so a reader must not resume there without a new walk through the log.
     if (reachesPresent) this.#pageEnds.take(pageEndKey(log, start.sum))
     else this.#pageEnds.set(pageEndKey(log, position.sum), position)
     const state = { sum: position.sum, atMs: isEnd ? present.atMs : position.atMs }
@@ -302,8 +309,9 @@ export class FeedServer extends Machine<FeedServerDependencies> {
   }
 
   /**
-   * The present records of the items that the log names after `start`. The hashes are added up
-   * again, so a hole cannot pass unseen.
+   * The present records of the items that the log names after `start`. Their changes are added to
+   * the hash of `start`. If the log lacks a change, the result differs from the list's present
+   * hash, and `#answer` notices that.
    */
   *#changesAfter(
     { prefix }: ListLog,
@@ -389,7 +397,8 @@ export class FeedServer extends Machine<FeedServerDependencies> {
    */
   *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined): Task<ResetPage | 'failed'> {
     const after = rowKey(item === undefined ? prefix : concatBytes(prefix, item))
-    // A tab reads, packs and unpacks its own page in one task, and a further page costs it no round trip.
+    // A tab that follows its own replica gets pages of half the size. It reads, packs and unpacks
+    // each in one task, which should be short, and a further page costs it no round trip.
     const limit = pagesStayHere(this.dependencies.routing) ? feedItemsMax / 2 : feedItemsMax
     const rows = yield* this.io.scan({
       prefix: rowKey(prefix),

@@ -316,8 +316,9 @@ export class Follower extends Machine<FollowerDependencies> {
     const resumedIndex = this.#cursor.findIndex(({ sum }) => sum === from)
     if (isReset) this.#cursor = []
     else if (resumedIndex > 0) {
-      // The reader is about to get older states. Were it to resume from a newer state after a
-      // crash, they would stay.
+      // This owner may send older versions of items than the reader has. So the reader first gets a
+      // cursor without the newer states. If it resumed from one of those after a crash, no owner
+      // would send those items again, and the older versions would stay.
       this.#cursor = this.#cursor.slice(resumedIndex)
       yield* this.#deliver({})
     }
@@ -349,7 +350,8 @@ export class Follower extends Machine<FollowerDependencies> {
       // the same.
       if (mayLag && this.#owners.inOrder().join() !== owners) return true
       if (mayLag && this.#isTrusted(answer) !== isCurrent) return true
-      // A server that is back hands its writes to a browser in any order, so it is asked itself.
+      // A reader that follows a browser chooses again when a server is back. That server hands its
+      // writes to the browser in any order, so the reader had better ask the server itself.
       return !this.dependencies.routing.isDurable(owner) && this.#owners.connectedServers > servers
     }
     while (!this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner)) {
@@ -365,7 +367,8 @@ export class Follower extends Machine<FollowerDependencies> {
       )
       const lacksValues = items.length < live.items.length
       // If this page begins after `version`, the page before it was lost, perhaps long ago. The
-      // reader is told that it is not current, because what a read brings may lie beyond that hole.
+      // reader is told that it is not current, because a read of its own may bring it writes that
+      // are newer than the lost page.
       if (live.state !== undefined && live.after > version && isCurrent) yield* this.#deliver({})
       if (live.state === undefined || live.after > version || lacksValues) return
       version = live.version

@@ -49,13 +49,18 @@ import { encodeTallies, savedItemsMin, savedTalliesIn, type SavedTally } from '.
 
 /**
  * The size of the block of sequence numbers that each run of the peer has for its changes. The
- * epoch lease grows with every start, so no sequence number has to be read or stored.
+ * block is chosen by the *epoch lease*, a stored counter that grows with every start
+ * (`../replica/epoch-lease.ts`). So a run's numbers are above those of all earlier runs, and no
+ * sequence number has to be read or stored.
  */
 const numbersPerRun = 2 ** 31
 /** How often the head of a followed list is written again. */
 const headEveryMs = logMsMax / 30
 
-/** Faster than this, a list is being filled by a program, and nobody waits for a single change. */
+/**
+ * A list that gets more writes than this is being filled by a program, and nobody waits to see a
+ * single one of them.
+ */
 const awaitedWritesPerSecond = 10
 
 export class ListLog {
@@ -120,7 +125,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   readonly #maintenanceMutex = new Semaphore(1)
   readonly #scans = new Semaphore(rangeScansMax)
 
-  /** `epochLease` is the first epoch that was never leased. */
+  /** `epochLease` is the value of that counter at this start: see {@link numbersPerRun}. */
   constructor(dependencies: ListLogsDependencies, epochLease: number, hashes: StoredHashes) {
     super(dependencies)
     this.#savedTallies = new Map(savedTalliesIn(hashes).map(each => [toMapKey(each.prefix), each]))

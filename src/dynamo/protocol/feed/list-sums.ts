@@ -4,8 +4,8 @@
  *
  * The *state hash*, called `sum` in messages, is over all records, tombstones included: it names a
  * state of the list. The *checksum*, called `check`, is over the values that callers see, so a
- * device can compute it from its own copy. Both resist accidents, and not a writer who chooses its
- * dots.
+ * device can compute it from its own copy. Both make an accidental collision unlikely. They are not
+ * cryptographic: a writer who chooses its dots can cause one on purpose.
  */
 import { mix } from '../../core/ring/token.ts'
 import { emptyContext } from '../../core/versions/causal-context.ts'

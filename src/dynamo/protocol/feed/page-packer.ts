@@ -16,9 +16,10 @@ const candidatesMax = 8
 export const noItems: Uint8Array = new Uint8Array(0)
 
 /**
- * Encodes and compresses items. Their keys lose `prefix`, which names their list. A lone sibling
- * keeps only the latest `namesMax` of its superseded writes, and those that its context cannot
- * cover.
+ * Encodes and compresses items. Their keys lose `prefix`, which names their list. Each sibling
+ * lists the writes that it has superseded. To save space, an item's only sibling keeps just the
+ * latest `namesMax` of them, and those for which its context cannot stand in, because it does not
+ * cover their dots.
  */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))

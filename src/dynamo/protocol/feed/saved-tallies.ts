@@ -2,9 +2,10 @@
  * Stores the *tallies* of long lists, which are their hashes and item counts (`list-tally.ts`). A
  * restarted peer can then serve a change feed without scanning the whole list first.
  *
- * They are the trailer of their partition's hash row (`partition/partition-sums.ts`). Every release
- * overwrites that row in the same batch as its first write to the partition, and distrusts the row
- * after a salvage. So a tally that is on the disk is never stale.
+ * They are stored as a *trailer*: they follow their partition's Merkle hash, in the same row
+ * (`partition/partition-sums.ts`). Every release overwrites that row in the same batch as its first
+ * write to the partition, and distrusts the row after the repair of a damaged storage. So a tally
+ * that is on the disk is never stale.
  */
 import { keyBytesMax, scanPageRows } from '../../core/limits.ts'
 import { trailerOfRow, type StoredHashes } from '../partition/partition-sums.ts'

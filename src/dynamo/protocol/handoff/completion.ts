@@ -63,7 +63,10 @@ interface IncomingQuery {
   readonly refill: number
   /** The rebalancing pass (`transfer.ts`) in which the copies began to be sent. */
   pass?: object
-  /** This peer's origin (`../serverless/first-sync.ts`) at that time. */
+  /**
+   * This peer's *origin* at that time. That names the data set which a full replica holds, and
+   * changes when its first download ends (`../serverless/first-sync.ts`).
+   */
   origin?: string
   /** Records that the asking peer has this peer's writes from before the query. */
   markShared?: () => void

@@ -29,8 +29,9 @@ import type { MoveTally } from './move-tally.ts'
 /** The number of rows in the first read, before anything tells how large they are. */
 const firstRows = 16
 /**
- * How long slices may wait at a joining peer. It is not in the serving ring yet, so few requests
- * wait behind them.
+ * The window shrinks if a slice to a joining peer takes this much longer than a usual reply. That
+ * is more than other targets are allowed: a joining peer is not in the serving ring yet, so few
+ * requests wait behind the slices.
  */
 const joiningTargetMs = 250
 
@@ -107,8 +108,8 @@ export class Delivery extends Machine<DeliveryDependencies> {
 
   /**
    * The most slices in flight. The user of a full replica is waiting for its copies, so small
-   * slices to it are pipelined. They stop at half the bytes of one full slice, so that a slow link
-   * is not kept busy much longer.
+   * slices to it are pipelined. No further slice begins once those in flight have half the bytes of
+   * a full slice. So they keep a slow link busy not much longer than a single full slice would.
    */
   get #slicesMax(): number {
     if (this.#mayUseFullSpeed) return this.#window

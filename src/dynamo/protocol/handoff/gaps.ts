@@ -105,8 +105,8 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   /**
-   * Partitions with a gap that no complete owner has handed over. One whose sources are gone for
-   * good stays here until a restart.
+   * The partitions with a gap that no owner has handed over in full. A partition whose sources are
+   * gone for good stays in this set until a restart.
    */
   get unfilled(): ReadonlySet<number> {
     return new Set(
@@ -122,12 +122,14 @@ export class Gaps extends Machine<GapsDependencies> {
     const { routing } = this.dependencies
     const rings = routing.rings()
     this.#restartGaps.clear()
-    // A server that is still joining may never have got the writes of tabs.
+    // In `#restartGaps`, absent tabs are not awaited for long (`#skipClosedTabs`). A server that is
+    // still joining must await them, because it may never have got their writes.
     if (reason === 'restart' && routing.isDurable(routing.self) && !routing.isJoining(routing.self))
       for (const partition of rings.serving.partitionsOf(routing.self))
         this.#restartGaps.add(partition)
-    // Other owners tell which former ones are still awaited. An only owner asks the peer that would
-    // own the partition without it.
+    // The sources are the partition's other owners. Their replies name the former owners that are
+    // still awaited. If this peer is the only owner, it asks the peer that would own the partition
+    // without it, which is the one that it has displaced.
     const others = rings.next.members.filter(({ peerId }) => peerId !== routing.self)
     let ringWithoutSelf: Ring | undefined
     for (const partition of rings.next.partitionsOf(routing.self)) {
@@ -228,8 +230,9 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   /**
-   * This peer's sources for the partitions of `peer`. Departed ones count too, unless an owner has
-   * handed over in full.
+   * Returns the sources of this peer's own gaps in the partitions that `peer` owns. This peer
+   * cannot pass on what they have not given it, so `peer` must ask them itself. Departed sources
+   * count too, unless an owner has handed the partition over in full.
    */
   lackedFor(peer: PeerId): readonly PeerId[] {
     const ring = this.dependencies.routing.ring()
@@ -242,8 +245,8 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   /**
-   * Call when all partitions that this peer lost are handed over. Their gaps are still reported to
-   * the owners until the next ring change.
+   * Call when this peer has handed over all partitions that it no longer owns. It remembers its
+   * gaps in them until the next ring change, so that `lackedFor` can still tell the new owners.
    */
   workedThrough(): void {
     this.#hasSentLostPartitions = true
@@ -262,7 +265,9 @@ export class Gaps extends Machine<GapsDependencies> {
 
   /**
    * Stops waiting for absent tabs in the gaps of a server's restart, since a durable owner has
-   * their writes. After a restart of all servers, none could confirm that to another.
+   * their writes. It does not wait for such an owner to hand the partition over in full first.
+   * After a restart of all servers none could do so, because each would still wait for the same
+   * tabs.
    */
   #skipClosedTabs(): void {
     const { routing, detector } = this.dependencies

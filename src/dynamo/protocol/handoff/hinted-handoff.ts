@@ -125,9 +125,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   }
 
   /**
-   * Of the owners that miss a write, those that get a hint. A server keeps a copy that it owns in
-   * any case, so past the limit it leaves the key to anti-entropy. Any other peer needs each hint:
-   * to keep its copy, or to tell its user what is unsent.
+   * Of the owners that miss a write, those that get a hint. A server that owns the key keeps its
+   * copy with or without a hint. So past the limit of hints it stores none, and anti-entropy
+   * delivers the write. Any other peer needs each hint: a peer that is no owner keeps a copy only
+   * while it has a hint, and a device tells its user by the hints what is unsent.
    */
   toHint(owners: readonly PeerId[], key: Uint8Array, record: StoredRecord): readonly PeerId[] {
     const { routing, absence } = this.dependencies
@@ -156,8 +157,8 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
 
   /**
    * Returns true if this peer has space for these hints. At the limit a fallback refuses further
-   * writes, and never drops a hint. A stray hint, whose target does not own the key, must also fit
-   * the limits of the owners that it will go to.
+   * writes, and never drops a hint. A *stray* hint, whose target does not own the key, will be
+   * replaced by hints for the owners. So it must fit their limits too.
    */
   takes(
     source: Source,

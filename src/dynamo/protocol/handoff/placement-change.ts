@@ -42,8 +42,10 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     if (record === undefined) return
     this.isUnderWay = true
     if (!isSame(record, wanted)) {
-      // Gaps that a restart has left are given time to close first. A sending peer ends all gaps at
-      // once, so they would otherwise stay open for as long as the move takes.
+      // Gaps that a restart has left are given time to close first. Another peer ends all gaps with
+      // one reply, once it has sent everything. If the move began now, that reply would wait for
+      // the move's copies too, and the restart's gaps would stay open for as long as the move
+      // takes.
       const untilMs = this.nowMs + (record.former === undefined ? placementMs.restart : 0)
       while (!gaps.isEmpty && this.nowMs < untilMs) yield* this.io.sleep(placementMs.poll)
       const former = record.former ?? { weight: record.weight, zone: record.zone }

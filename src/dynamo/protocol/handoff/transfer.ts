@@ -232,8 +232,9 @@ export class Transfer extends Machine<TransferDependencies> {
   }
 
   /**
-   * Call when an absent owner keeps the pass from ending. An outdated pass is restarted, because
-   * only the next one drops what the other owners have.
+   * Call when an absent owner keeps the pass from ending. If the serving ring has changed since the
+   * pass began, it is restarted now. This peer may have been a serving owner then, and so kept
+   * copies that the other owners have confirmed. Only the next pass drops those.
    */
   stalled(): void {
     if (this.pass.isOutdated) this.restart()
@@ -332,7 +333,9 @@ export class Transfer extends Machine<TransferDependencies> {
 
   /**
    * Stores the settled ring's digest. Until an old digest is surely deleted, every batch that
-   * changes a copy deletes it too. Otherwise a crash could leave it valid.
+   * changes a copy deletes that digest too. Otherwise a crash could keep both the changed copy and
+   * the old digest. If that ring came back, the next start would take it for settled, and make no
+   * pass.
    */
   #writeDigest(digest: string): void {
     const { replica } = this.dependencies

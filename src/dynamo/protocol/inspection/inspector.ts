@@ -168,7 +168,8 @@ export class Inspector extends Machine<
     if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
     // Copies that are on their way would be found and counted again.
     const isDelivered = yield* this.#awaitDelivery(owner)
-    // Without hints, it is this peer that is stuck: it may be unable to write them.
+    // A copy that the owner does not take gets a hint. If the delivery is stuck and there is no
+    // hint, the fault is at this peer, which may be unable to write hints.
     if (!isDelivered && hints.count(owner) === 0) return { status: 'failed' }
     if (!isDelivered || !index.isComplete || !isCurrent()) return askAgain(0)
     admission.spend(partitions.length)

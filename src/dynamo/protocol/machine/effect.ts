@@ -124,7 +124,7 @@ export type ProtocolEvent =
   | { readonly type: 'tombstone-reaped'; readonly key: Uint8Array; readonly record: StoredRecord }
   /**
    * A copy is dropped because it was deleted while this peer was away. That is certain only if
-   * `isBuried` is set. `key-dropped` follows.
+   * `isBuried` is set, which means that a grave covers the copy. `key-dropped` follows.
    */
   | {
       readonly type: 'key-discarded'

@@ -31,7 +31,10 @@ export const settledRingKey: Uint8Array = metaKey('settled-ring')
 /** Meta row with the partitions that this peer has not received (`serverless/lineage.ts`). */
 export const unreceivedKey: Uint8Array = metaKey('unreceived/1')
 
-/** Meta row that is there when every record has its index row. */
+/**
+ * Meta row that is there when every record has its *index row*, which holds the record's hash for
+ * the Merkle trie.
+ */
 export const indexedKey: Uint8Array = metaKey('indexed')
 export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }
 
@@ -41,5 +44,8 @@ export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value:
  */
 export const summedKey: Uint8Array = metaKey('summed')
 
-/** Meta row of the first epoch that was never leased (`replica/epoch-lease.ts`). */
+/**
+ * Meta row of the first epoch that was never leased (`replica/epoch-lease.ts`). An *epoch* is the
+ * number that each new copy of a key gets, and a peer reserves (*leases*) them in blocks.
+ */
 export const epochLeaseKey: Uint8Array = metaKey('epoch-lease')

@@ -65,8 +65,9 @@ export const prefixes: {
 }
 
 /**
- * A replica's row for a key. `epoch` and `minted` are never replicated. A copy that forgot its own
- * dots begins a new epoch.
+ * A replica's row for a key. The replica's id and `epoch` together are the actor under which this
+ * copy numbers (*mints*) its writes. `epoch` and `minted` are never replicated. A copy that forgot
+ * its own dots begins a new epoch, so that it gives no number out twice.
  */
 export interface LocalRow {
   readonly epoch: number
@@ -79,7 +80,10 @@ export function metaKey(name: string): Uint8Array {
   return concatBytes(prefixes.meta, encodeUtf8(name))
 }
 
-/** Meta row with the dirty bits of a full replica (`serverless/unshared-writes.ts`). */
+/**
+ * Meta row that says whether other members, servers or a mailbox may lack a write of this full
+ * replica (`serverless/unshared-writes.ts`).
+ */
 export const unsharedKey: Uint8Array = metaKey('unshared/1')
 
 /** Meta row with the time of a full replica's last sync (`serverless/first-sync.ts`). */

@@ -46,7 +46,10 @@ export interface Greeting {
   readonly restoredAtMs?: number
   /** How old that backup is now, because the receiver's clock may be wrong. 0 if unknown. */
   readonly backupAgeMs?: number
-  /** The ages of `lostSpansMs` (`store/support/restore-mark.ts`). */
+  /**
+   * The time spans whose writes the recent restores have lost, with each time given as its age. See
+   * `lostSpansMs` in `store/support/restore-mark.ts`.
+   */
   readonly lostAgesMs?: readonly number[]
   /** The negotiated wire version, once the hello is accepted. */
   readonly version?: number
@@ -91,7 +94,8 @@ export function membersFor({ member }: Greeting, view: MembershipView): readonly
   const isNewClient = member.status === 'joining' && termsOf(member.ticket)?.role === 'client'
   if (!isNewClient || view.size > helloMembersMax) return []
   const bytes = view.all().reduce((sum, record) => sum + encodeMember(record).length, 0)
-  // The hello also has the server's own record, and may be sealed for two secrets.
+  // The records get only a part of the size limit. The hello also has the server's own record, and
+  // may be encrypted twice over, once for each of two cluster secrets.
   return bytes <= helloBytesMax / 8 ? view.all() : []
 }
 
@@ -143,7 +147,7 @@ export interface Refusal {
 }
 
 /**
- * Checks the hello of `peer`, whose key the connection has already proved. `read` unseals the
+ * Checks the hello of `peer`, whose key the connection has already proved. `read` decrypts the
  * hello, or throws. The ticket is checked first, so that an unauthenticated peer learns nothing
  * about the cluster, not even how its configuration differs.
  */

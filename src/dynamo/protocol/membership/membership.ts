@@ -353,8 +353,9 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   #onViewsEqual(from: PeerId): void {
-    // A sender that is in no view is a transient client, with which no member begins an exchange. It
-    // gets the digest back, or it would wait for ever if the first one that it was sent was lost.
+    // A sender that is in no view is a transient client, and no member's timer begins an exchange
+    // with it. So this peer sends its digest back. Otherwise that client would wait for ever, if
+    // the digest that it was sent when it connected was lost.
     const isSelfMember = this.shared === this.#view
     if (isSelfMember && this.#view.get(from) === undefined) this.compare(from)
     // An equal view has the record of a departure, so both peers now know of that departure.
@@ -464,7 +465,8 @@ export class Membership extends Machine<MembershipDependencies> {
         issuer,
         `It signed a record of ${peerId} with the incarnation ${incarnation}.`
       )
-    // A refutation counts wherever the eviction did, even if the clock was set back since.
+    // One above the known incarnation always counts. So a peer that has taken Ada's eviction also
+    // takes her refutation, even if its clock, and with it the ceiling, was set back since.
     return (
       incarnation <= ceilingAt(this.io.now.wallMs) ||
       incarnation <= (this.#view.get(peerId)?.incarnation ?? 0) + 1
@@ -505,8 +507,10 @@ export class Membership extends Machine<MembershipDependencies> {
   /**
    * Refutes a newer record about this peer: an eviction, or its own record from a run that its
    * storage has forgotten. An evicted peer has missed writes to its partitions, so it joins again.
-   * The new incarnation uses this run's sequence numbers. Others may get the record before it is
-   * durable, and the next run must not publish a different one under the same version.
+   * The new incarnation starts at this run's first sequence number, and not at 0. Others may get
+   * the record before it is durable here. After a crash the next run may then refute with the same
+   * incarnation, and only its higher sequence numbers keep two different records from having one
+   * version.
    *
    * Ben evicts Ada in her incarnation 3 while her laptop sleeps. She wakes, gets that record, and
    * publishes incarnation 4, which replaces the eviction in every view.

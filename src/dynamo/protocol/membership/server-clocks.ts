@@ -30,7 +30,11 @@ import type { Membership } from './membership.ts'
 
 /** A smaller lead, or change of it, may be only the time that a message took. */
 const toleranceMs = 2000
-/** The time that a clock gets to be corrected, where no other clock can confirm it. */
+/**
+ * If no other clock can confirm that of a server or of a group's browser, `agreedMs` distrusts it
+ * for this long after the start. That leaves time for a wrong date to be corrected before it
+ * deletes anything.
+ */
 export const clockDistrustMs = 600_000
 
 /** One reading of a server's clock. */

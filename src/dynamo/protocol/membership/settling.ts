@@ -69,7 +69,8 @@ export class Settling extends Machine<SettlingDependencies> {
   get #mustJoinAtOnce(): boolean {
     const { membership } = this.dependencies
     if (!membership.knowsMembers || hasStoringServer(membership.view)) return false
-    // A long probation keeps the data at the host's tab, for as long as that tab is open.
+    // A program that has asked for a long probation wants the data to stay with the present owner,
+    // such as the tab of a host. So this device waits, for as long as such a tab is open.
     return (
       this.#options.settleMs <= settleMsBrowser ||
       !membership.view.all().some(member => this.#isOpenOwner(member))

@@ -55,8 +55,8 @@ export function answerSummary(
   const wanted = summary.entries
     .filter(entry => compareVersions(entry, view.get(entry.peerId)) > 0)
     .map(entry => entry.peerId)
-  // Equal versions under different digests: a peer used one version twice, and only the records
-  // show which.
+  // If no version differs although the digests did, some member has two different records under one
+  // version. The summary cannot show which member, so all compared records are sent.
   return {
     type: 'view-records',
     records: lacking.length + wanted.length === 0 ? compared : lacking,

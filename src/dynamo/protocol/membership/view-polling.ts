@@ -53,7 +53,8 @@ export class ViewPolling extends Machine<ViewPollingDependencies> {
   }
 
   #isDue(everyMs: number): boolean {
-    // The messages also keep the cluster time running, which stops after a 24th of the grace period.
+    // Comparisons also keep the cluster time running, which stops after a silence of a 24th of the
+    // tombstones' grace period. So they are due at least four times as often as that.
     if (this.nowMs - this.#comparedMs < Math.min(everyMs, this.dependencies.time.graceMs / 96))
       return false
     this.#comparedMs = this.nowMs

@@ -38,7 +38,10 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 
 /** Silence of a donor after which another may send the partition. */
 const leaseMs = 4000
-/** Longest wait for a donor that is not silent. It may only claim to have more. */
+/**
+ * Longest wait for a donor that is not silent. Such a donor could be lying about having more
+ * records, and never send them.
+ */
 const waitMsMax = 60_000
 /** Longest wait of anti-entropy for a slow transfer: about 1 MiB at 32 kbit/s. */
 const transferWaitMsMax = 300_000

@@ -151,8 +151,8 @@ export class KeyIndex extends Machine {
   }
 
   /**
-   * Call when the key's row is about to change. `isDoubtful` says that its index row on disk did
-   * not match `before`, so the Merkle hash may be wrong.
+   * Call when the key's row is about to change. `isDoubtful` says that its index row, which has the
+   * record's hash on disk, did not match `before`, so the Merkle hash may be wrong.
    */
   change(
     key: Uint8Array,
@@ -311,8 +311,9 @@ export class KeyIndex extends Machine {
   }
 
   /**
-   * Releases partitions round-robin while the trie is too large. One with an open write stays: a
-   * reload could count that write twice.
+   * Releases partitions round-robin while the trie is too large. A partition with an open write
+   * stays. A reload could find that write on the disk already, and it would be counted again when
+   * it ends.
    */
   #trim(stepsMax: number): void {
     if (this.trie.entriesHeld <= trieEntriesMax) return

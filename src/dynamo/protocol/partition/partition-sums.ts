@@ -5,7 +5,8 @@
  * A hash is on disk only while it is right. The first write to a partition replaces the hash by a
  * dirty *mark*, in the same batch. Further writes cost nothing. The hash is written again once the
  * partition has been quiet for a while. So a crash, a failed write or a full disk leaves a mark and
- * never a wrong hash. The next start recounts the index rows of marked partitions.
+ * never a wrong hash. The next start *recounts* a marked partition: it adds up its *index rows*,
+ * which have the hash of each key's record.
  *
  * A *trailer* may follow the hash in its row, with other totals that hold until the partition's
  * next write.
@@ -26,8 +27,9 @@ import { spawn, type Task } from '../machine/task.ts'
 export const quietMs = 15_000
 
 /**
- * The same for a long partition of a peer that lives in short visits. Ada logs a feed and closes the
- * page. Without a saved hash, her next visit would scan the whole list.
+ * The same for a long partition of a peer that lives in short visits. Ada adds one entry to a long
+ * list, and closes the page a few seconds later. Without a saved hash, her next visit would scan
+ * the whole list.
  */
 export const visitQuietMs = 1000
 

@@ -37,7 +37,11 @@ export class LocalEcho {
     holder.answered(stays.length > visitorsOfPeerMax ? 'full' : 'ok')
   }
 
-  /** A visitor whose tab has gone is not in the new source, and fades with the old one. */
+  /**
+   * Publishes the visitors again, into a new *source*, which is one contributor's part of the
+   * visitor table. The old source is removed a few seconds later (it *fades*). A visitor whose tab
+   * has gone is only in the old source, and disappears with it.
+   */
   renew(): void {
     this.end()
     this.#source = this.#holder.visitorTable.open()

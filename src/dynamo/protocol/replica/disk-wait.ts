@@ -15,8 +15,9 @@ import type { BatchOperation } from '../machine/effect.ts'
 /** A write that takes this many times as long as the quickest has mostly waited for other writes. */
 const queuedFactor = 4
 /**
- * A rate holds for at most this many times the bytes that it was measured on. The time of a small
- * commit is nearly all fixed cost, so at its rate the backlog of a short pause would need a minute.
+ * A measured rate is applied to at most this many times the bytes that it was measured on. The time
+ * of a small commit is nearly all fixed cost, so its rate is far too low for a large commit. At
+ * that rate, the writes that pile up during a short pause of the disk would seem to need a minute.
  */
 const extrapolationMax = 32
 
@@ -26,9 +27,9 @@ interface OpenWrite {
 }
 
 /**
- * How long the quickest write and the best rate are remembered. The former is kept for long: in a
- * standing queue every recent write is slow, and their wait would pass for a fixed cost of the
- * disk.
+ * How long the quickest write and the best rate are remembered. The quickest write stands for the
+ * fixed cost of a commit, and is remembered for long. In a queue that never empties, every recent
+ * write is slow, so with a short memory the wait in that queue would pass for the fixed cost.
  */
 const windowMs = { latency: 30_000, rate: 500 } as const
 /** A window has at least this many writes, so that one stalled write does not describe the disk. */
@@ -76,8 +77,8 @@ export class DiskWait {
    */
   readonly #round = { sinceMs: Number.NEGATIVE_INFINITY, bytes: 0, longestGapMs: 0 }
   /**
-   * The time of the quickest write since the disk was last idle, because its speed may have
-   * changed.
+   * The time of the quickest recent write. It is forgotten whenever the disk is idle, because the
+   * disk's speed may change meanwhile.
    */
   #quickestMs = new RecentMinimum(windowMs.latency)
   readonly #msPerByte = new RecentMinimum(windowMs.rate)
@@ -118,15 +119,18 @@ export class DiskWait {
     round.longestGapMs = Math.max(round.longestGapMs, nowMs - gapSinceMs)
     round.bytes += write.bytes
     const roundMs = nowMs - round.sinceMs
-    // A far shorter round has only the last writes of a commit, without the time that it took.
+    // A round that is far shorter than its last write took would make the disk seem too fast, so it
+    // is not measured. Say that a commit takes 100 ms, and its ten writes then end within 1 ms. A
+    // round that begins at the sixth has the bytes of five writes, and none of the 100 ms.
     if (roundMs < this.#latestMs / 10) return
     this.#msPerByte.add(nowMs, roundMs / round.bytes)
     this.#negatedBytes.add(nowMs, -round.bytes)
   }
 
   /**
-   * Returns how long a new write is expected to wait. A disk that hangs shows in its oldest open
-   * write, while one slow write that has ended is no trend.
+   * Returns how long a new write is expected to wait. That is at least the age of the oldest open
+   * write, which reveals a disk that hangs. Of the last two writes that have ended, the quicker one
+   * counts, because a single slow write is no trend.
    */
   expectedMs(nowMs: number): number {
     return Math.max(this.oldestMs(nowMs), Math.min(this.#latestMs, this.#beforeLatestMs))
@@ -143,8 +147,9 @@ export class DiskWait {
   }
 
   /**
-   * A lower bound for `drainMs`. The time of the quickest write may be a fixed cost that a larger
-   * commit pays only once, and the commit under way may be nearly done.
+   * A lower bound for `drainMs`. It makes two assumptions in the disk's favour. The time of the
+   * quickest write is a fixed cost, which a larger commit pays only once. And the commit under way
+   * may be nearly done, so the time that the disk has been silent counts as work done.
    */
   leastDrainMs(nowMs: number): number {
     const quickestMs = this.#quickestMs.value
@@ -152,7 +157,8 @@ export class DiskWait {
     const oldestMs = this.oldestMs(nowMs)
     // Nothing has waited much longer than the quickest write, so there is no sign of a queue.
     if (oldestMs <= queuedFactor * quickestMs) return oldestMs
-    // The writes of one commit are reported one by one, so those that seem open may be stored.
+    // The writes of one commit are reported one by one. So just after a write of this round has
+    // ended, the others that seem open may be stored already, and are not counted as a backlog.
     const isRoundOpen = nowMs - oldestMs <= this.#round.sinceMs
     if (isRoundOpen && silentMs < this.#round.longestGapMs / 10) return silentMs
     // Only the share of a write's time that is no fixed cost grows with the backlog.
@@ -160,7 +166,10 @@ export class DiskWait {
     return Math.max(variableShare * this.openMs - silentMs, silentMs)
   }
 
-  /** The work that waits, at the best recent rate, however long the disk has been silent. */
+  /**
+   * The time that the open writes need at the best recent rate. Unlike `drainMs`, it does not grow
+   * while the disk is silent.
+   */
   get openMs(): number {
     const msPerByte = this.#msPerByte.value
     if (!Number.isFinite(msPerByte)) return 0

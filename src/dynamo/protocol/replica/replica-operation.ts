@@ -410,8 +410,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
 
   /**
    * Adds the contexts of the key's graves to what a write has seen, if the write creates the key
-   * again. With full replication, an absent member still holds the tombstones that were reaped
-   * here, and they would come back as the write's siblings.
+   * again. That is needed only with full replication. There an absent member still holds the
+   * tombstones that were reaped here. Unless the new write supersedes them, they would come back as
+   * its siblings.
    */
   #afterGraves(seen: Seen, row: LocalRow | undefined, graves: readonly StoredRecord[]): Seen {
     if (row !== undefined || !this.#isFullyReplicated) return seen
@@ -497,8 +498,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
       return { epoch: row.epoch, counter: row.minted + 1 }
     const epoch = this.dependencies.lease.take()
     if (epoch === undefined) return undefined
-    // Only a forged context knows an epoch that has not begun. It may list millions, so the id
-    // changes instead of the epoch.
+    // The new actor must be unknown to both contexts. Only a forged context can name an epoch that
+    // has not begun, and it may name a great many. So this peer does not try one epoch after the
+    // other, but takes a new random replica id.
     while (!mayFollow({ actor: actorOf(this.mintingId, epoch), counter: 1 }, ofCopy, ofWriter))
       this.mintingId = this.#mintingIdFrom(freshReplicaId(this.#random))
     return { epoch, counter: 1 }

@@ -281,7 +281,8 @@ export class Replica extends Machine<ReplicaDependencies> {
     this.#setRow(slot, value && unlessRefused(decodeRow, value))
     const isLost = value !== undefined && slot.row === undefined
     if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
-    // The row is the truth: an index row that disagrees is written again.
+    // The key's *index row* has the hash of its record, for the Merkle trie. The record is the
+    // truth, so an index row that disagrees is written again.
     if (!this.dependencies.index.matches(slot.key, slot.row, slot.place) || isLost)
       slot.waiting = appended(slot.waiting, rewriteIndex)
     // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot
@@ -553,9 +554,10 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * Most unwanted rows must go even while the cache has space. V8 decides on pretenuring by the
-   * first few hundred rows. If most of those stayed, it would allocate all rows in the old
-   * generation, which costs a stream of puts a tenth of its rate.
+   * True if a row that is not worth caching may stay all the same. Most such rows must go even
+   * while the cache has space, because of V8's pretenuring: it watches how long the first few
+   * hundred rows live. If most of those stayed, it would allocate all rows in the old generation,
+   * which costs a stream of puts a tenth of its rate.
    */
   #keepsUnwantedRow(): boolean {
     const isFourth = ++this.#unwantedRows % 4 === 0

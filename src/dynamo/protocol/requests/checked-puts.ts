@@ -5,13 +5,14 @@
  * commit.
  *
  * Both compare the key's record before and after the write, in the step that gives the write its
- * dot. But a client's value contains the edits that it has seen. A coordinator that lacks Ada's
- * edit would take it for Ben's, and refuse him. So before a verdict counts, the coordinator reads
- * from a majority of the owners, and tries again. If Ben has seen more than those have, it reads
- * from all.
+ * dot. But a client's value contains the edits that it has seen. Say that Ada edits a field which
+ * Ben may not change, and Ben then edits another field of that value. A coordinator that lacks
+ * Ada's edit would take it for Ben's, and refuse him. So before a verdict counts, the coordinator
+ * reads from a majority of the owners, and tries again. If Ben has seen more than those have, it
+ * reads from all.
  *
- * The change event of Ben's write must not give him Ada's edit either, so that read is also made
- * for a change event. If the read fails, the write goes on without it.
+ * The change event of Ben's write must not attribute Ada's edit to him either, so that read is also
+ * made for a change event. If the read fails, the write goes on without it.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'

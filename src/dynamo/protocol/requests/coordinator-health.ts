@@ -19,7 +19,8 @@ import type { FailureDetector } from '../membership/failure-detector.ts'
 import { waits } from '../partition/routing.ts'
 
 /**
- * The least patience. Garbage collections and deferred copies delay a healthy coordinator by less.
+ * The least patience. A healthy coordinator is delayed by less, be it by a garbage collection or by
+ * a copy that it holds back for batching.
  */
 export const patienceMsMin = 30
 /** A disk counts as slow from this wait on, while the caller has no times to compare it with. */
@@ -114,8 +115,9 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
   }
 
   /**
-   * Records the peers that made a put's quorum. An answer counts from the start of its put, or a
-   * slow coordinator would seem the most recent.
+   * Records the peers that made a put's quorum. The time that is noted is when the put was sent,
+   * and not when its answer came. Otherwise a slow coordinator, whose answers come last, would seem
+   * to have been in a quorum most recently.
    */
   madeQuorum(peers: readonly PeerId[], sentAtMs: number): void {
     for (const peer of peers) {

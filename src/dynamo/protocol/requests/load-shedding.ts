@@ -21,14 +21,16 @@ import type { DiskWait } from '../replica/disk-wait.ts'
 
 const backloggedMs = 500
 /**
- * A server is recovering for a while after a backlog has exceeded a timeout. Within that time, it is
- * overloaded until it has shed nothing for a few seconds.
+ * A server is *recovering* for a while after a backlog has exceeded a timeout. Within that time, it
+ * counts as *overloaded* until it has refused (*shed*) no write for a few seconds.
  */
 const durationMs = { overloaded: 5000, recovering: 30_000 } as const
 /**
  * The part of a timeout that the backlog of an overloaded server may take. A copy gets more than a
- * new put, because its coordinator has already paid for the write. The gap is wide, because with
- * group commits a backlog swings by a whole commit, and the owners do not swing together.
+ * new put, because its coordinator has already paid for the write. The two shares are far apart,
+ * because with group commits a backlog rises and falls by a whole commit, at other moments on each
+ * owner. A put that its coordinator has taken at a low point must still be taken by an owner at a
+ * high point.
  */
 const timeoutShares = { put: 0.6, copy: 0.85 } as const
 /** Handoff yields for this long after a request. */
@@ -103,8 +105,8 @@ export class LoadShedding extends Machine<{
 
   /**
    * While requests wait for the disk, a server stores one batch of handoff or repair at a time, and
-   * then rests. Any other batch gets no reply, so its sender pauses and offers it again.
-   * A refusal would be reported as a full disk.
+   * then rests. Any other batch gets no reply, so its sender pauses and offers it again. It gets no
+   * refusal, because its sender would report repeated refusals as a full disk.
    */
   *handoff(store: Task): Task {
     const { routing } = this.dependencies

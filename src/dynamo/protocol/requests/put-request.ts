@@ -482,7 +482,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     affinity?.acknowledged(this.nowMs, this.put.key, by, sentAtMs)
     writeOrder.acknowledged(this.#mapKey, answer)
     if (!this.#isTimed) return
-    // A coordinator that only repeats a write may not have waited for a disk.
+    // The `wallTime` 0 means that the coordinator had stored this write before. It may then not
+    // have waited for a disk, so its time says nothing about its health.
     if (answer.wallTime > 0) health.acknowledged(by, this.nowMs - sentAtMs, this.#owners)
     health.madeQuorum(answer.acknowledged, sentAtMs)
     putTook?.(this.nowMs - sentAtMs)
@@ -558,7 +559,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#decisiveRefusal = { from, answer }
     if (from === routing.self) return this.#fail()
     if (this.#attempts.length > 0) return
-    // The refusal may be that of a gateway that is cut off. Its client has dialled the owners by now.
+    // A client's refusal may come from its *gateway*, the server that forwards its messages, while
+    // that server is cut off. The client has dialled the owners itself by now, so those whose
+    // connections had ended may be tried again.
     for (const peer of this.#disconnected) if (peer !== from) this.#tried.delete(peer)
     const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
     const isOwner = next !== undefined && ownersOf(routing, this.put.key).includes(next)

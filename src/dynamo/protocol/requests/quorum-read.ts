@@ -254,7 +254,8 @@ export abstract class QuorumRead<
   /**
    * True if R replies would prove too little, and a better reply is on its way. A full replica
    * waits for its own, because the other members may have just arrived with nothing. Any other
-   * browser waits for another owner, if the store would refuse the answer as unproven.
+   * browser may have missed writes without knowing. So it waits for another owner while the replies
+   * rest on its own replica (`areUnproven`), because the store would refuse such an answer.
    */
   #needsPendingReply(): boolean {
     const { routing } = this.dependencies

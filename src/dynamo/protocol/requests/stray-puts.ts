@@ -3,7 +3,9 @@
  * failover or a timeout. It may still be on a stalled link, or at a coordinator that is cut off.
  *
  * An owner takes a stray for a new write unless it remembers the request, and a busy owner forgets
- * a request within a second. So the caller tells the owners which requests to remember for longer
+ * a request within a second. Say that Ada's put of "a" hangs on one link and succeeds on another,
+ * and that the key is then overwritten many times. When the stray arrives, "a" would come back as a
+ * sibling. So the caller tells the owners which requests to remember for longer
  * (`../replica/superseded-writes.ts`). They tell each other, because the caller may not reach all.
  */
 import type { RequestId } from '../../core/identifiers.ts'
@@ -22,7 +24,7 @@ export function announceStray(
   { io, routing, wireVersions }: StrayDependencies,
   { key, request }: { readonly key: Uint8Array; readonly request: RequestId }
 ): void {
-  // A full replica coordinates all its own puts, so none of them gets a second dot.
+  // A full replica coordinates all its own puts, so it leaves no stray at another coordinator.
   if (isFullReplica(routing)) return
   for (const owner of ownersInBoth(routing.rings(), partitionOfKey(routing.ring(), key)))
     if (owner === routing.self || wireVersions.has(owner))

@@ -1,7 +1,8 @@
 /**
  * The watcher's side of a watch, by long polling: it holds a lease at one owner, which replies when
  * its copy changes. An idle key costs one renewal every 40 seconds. An owner that goes away or
- * loses the key is replaced by the next. An owner needs no lease, because it gets the writes.
+ * loses the key is replaced by the next. A watcher that owns the key itself needs no lease, because
+ * it gets the writes.
  *
  * A *lease* is a subscription that ends unless it is renewed. Each renewal is a `fetch` with the
  * version that the owner told last. The owner answers it when its version is another, and the

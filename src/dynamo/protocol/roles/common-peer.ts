@@ -82,7 +82,9 @@ export interface RingPeerOptions
   readonly configuration: ClusterConfiguration
   /** The weight and zone to move to from those in `own`. @default no change */
   readonly placement?: Placement | undefined
-  /** First epoch that was never leased. */
+  /**
+   * The first *epoch* that no earlier run has reserved. Each new copy of a key gets such a number.
+   */
   readonly epochLease: number
   /** The digest of the last ring whose transfers had ended here, or empty. */
   readonly settledRing: string

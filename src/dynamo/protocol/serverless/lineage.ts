@@ -130,8 +130,9 @@ export class Lineage extends Machine<LineageDependencies> {
   }
 
   /**
-   * Returns true if this newcomer has found an older ring, and so has received nothing yet. A
-   * newcomer owns everything until it learns of the others, which proves nothing.
+   * Returns true if this newcomer has found an older ring, and so has received nothing yet. Until
+   * it learns of the others, a newcomer is alone in its ring and owns every partition. That does
+   * not mean that it has their data.
    *
    * A newcomer that came by a relay has founded a ring. It stays a founder if the other ring is so young
    * that all its members still hold everything. Otherwise two founders would each wait for the

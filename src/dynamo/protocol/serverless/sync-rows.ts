@@ -12,8 +12,9 @@ export const syncedRow = rowCodec('the last sync', {
 })
 
 /**
- * Stands for the origin of a storage that 0.7.0 wrote, which has none. Its lists counted as whole once
- * it had met another member, and still do.
+ * An *origin* names the data set that a replica holds. This one stands in for the origin of a
+ * storage that release 0.7.0 wrote, which has none. The lists of such a storage count as whole once
+ * it has met another member.
  */
 export const earlierOrigin: string = '0'.repeat(16)
 

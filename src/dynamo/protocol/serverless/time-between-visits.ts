@@ -29,7 +29,8 @@ export function* countTimeSinceLastVisit(io: Io, time: ClusterTime): Task {
   const wallMs = Math.max(Math.floor(io.now.wallMs), 0)
   if (last !== undefined) {
     const pauseMs = Math.min(Math.max(wallMs - last.wallMs, 0), time.graceMs / 4)
-    // The pause is added to the stored times. Another member may have counted it too, and told us.
+    // The pause is added to the times of the last visit, and not to the present ones. Another
+    // member may have counted the same pause and passed its time on, and it must not count twice.
     time.advanceTo(io.now, last.timeMs + pauseMs, last.countedMs + pauseMs)
   }
   const visit = { wallMs, timeMs: time.at(io.now), countedMs: time.counted(io.now) }

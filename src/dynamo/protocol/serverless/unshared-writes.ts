@@ -74,7 +74,8 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   }
 
   /**
-   * Records whether a mailbox has all writes. A mailbox is no member, so the store reports that.
+   * Records whether a mailbox has all writes. A mailbox is no member, so the protocol does not see
+   * what it has, and the store calls this.
    */
   setAllInMailbox(areAll: boolean): void {
     if (areAll === this.#areAllInMailbox || !this.#hasWritten) return
