@@ -30,8 +30,9 @@ export function restartWithSmallYoungHeap(): void {
 }
 
 /**
- * True if a parent has passed on a further file descriptor. For itself, Node.js opens no file,
- * folder or socket, and only pipes of which it has both ends.
+ * True if a parent has passed on a further file descriptor. Node.js has descriptors of its own too,
+ * but none is a file, a folder or a socket, and it holds both ends of its own pipes. So any of
+ * those three, or a single end of a pipe, is inherited.
  */
 function hasInheritedDescriptor(): boolean {
   const descriptors = [...descriptorsToBeClosed()]

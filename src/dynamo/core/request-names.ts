@@ -2,10 +2,10 @@
  * Request ids are idempotency keys. This file turns the id that a caller gives into the stored one.
  *
  * A stored id has 24 hexadecimal digits that identify the request (its *name*), followed by the
- * CRC-32 of the value (`identifiers.ts`). All 32 digits of a caller's id are significant, so its
- * last 8 are XOR-folded into the name. Two kinds of ids have their name already, and must not be
- * folded again: a stored id that comes back with the same value, and a *retry id*, which stands for
- * a name whatever the value is.
+ * CRC-32 of the value (`identifiers.ts`). A caller's id has 32 digits too, and two such ids may
+ * differ only in their last 8, where the CRC goes. So those 8 are *folded* into the name by XOR.
+ * Two kinds of ids have their name already, and must not be folded again: a stored id that comes
+ * back with the same value, and a *retry id*, which stands for a name whatever the value is.
  */
 import { wordAsHex } from './bytes/bytes.ts'
 import { requestOf, withoutValue, type RequestId } from './identifiers.ts'

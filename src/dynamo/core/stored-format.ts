@@ -14,10 +14,10 @@ export const storedFormat = 3
 export const unconvertedFormat = 2
 
 /**
- * The number on the outside of a storage: in a folder's `FORMAT` file, and as the version of an
- * IndexedDB database. Every release refuses a higher one before it touches anything, so a peer can
- * be rolled back only while it stays the same. Formats 1 and 2 were both released with the label 1.
- * A format that converts rows has its own number as its label.
+ * The *label*, which is the number on the outside of a storage: in a folder's `FORMAT` file, and as
+ * the version of an IndexedDB database. Every release refuses a higher one before it touches
+ * anything, so a peer can be rolled back only while it stays the same. Formats 1 and 2 were both
+ * released with the label 1. A format that converts rows has its own number as its label.
  */
 export const storedLabel: number = unconvertedFormat > 2 ? unconvertedFormat : 1
 

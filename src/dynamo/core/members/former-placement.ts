@@ -3,7 +3,8 @@
  * member's record also names the former one, which still serves.
  *
  * A member record is signed and stored, so it cannot gain a field: a peer refuses one that it does
- * not know. So the former placement is encoded as the record's last address, like `/former/4/6575`.
+ * not know. So the former placement is encoded as the record's last address, like `/former/4/6575`
+ * for the weight 4 and the zone `eu`, whose name is in hexadecimal.
  */
 import { fromHex, toHex } from '../bytes/bytes.ts'
 import { decodeUtf8, encodeUtf8 } from '../bytes/codec.ts'

@@ -51,8 +51,9 @@ export function grantsAdding(grants: readonly Grant[], key: Uint8Array): boolean
 function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
   const id = entryOfWrite(key)
   const hasSuffix = (name: Uint8Array): boolean => equalBytes(name.subarray(-ending.length), ending)
-  // A Yjs log can be read as a list, in which an item with another user's suffix would pass for
-  // that user's entry.
+  // The edits of a Yjs document are the items of a list, its *log*, and `id` is then the id of the
+  // document. The item's own id is checked too. Otherwise Ada could add an item that ends in `~ben`
+  // to her document's log, and whoever reads that log as a list would take it for Ben's.
   const item = partsOf(key)?.[1] ?? key
   return id !== undefined && hasSuffix(id) && (!item.includes(TILDE) || hasSuffix(item))
 }
@@ -63,7 +64,9 @@ function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
  */
 export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | undefined {
   const list = indexOf(grants).hasItemLimits ? partsOf(key)?.[0] : undefined
-  // A list of ten items has had more than ten moves, and their addresses expire.
+  // An entry that is moved leaves a *forwarding address* in a list of such addresses
+  // (`../move-traces.ts`). That list has no limit: a list of ten items may have had more than ten
+  // moves, and the addresses expire by themselves.
   if (list === undefined || isAddressList(toMapKey(list))) return undefined
   return grantsOverKey(grants, key).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }

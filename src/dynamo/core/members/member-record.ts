@@ -168,7 +168,8 @@ export function isFirstRun({
 /**
  * True for a transient client: it stores nothing, is not durable, and is in the first run of its
  * storage. It has no earlier records and nothing depends on it, so other peers leave it out of
- * their views. With incarnation 0 that holds for later runs too.
+ * their views. A device that has never owned a partition keeps the incarnation 0, and is transient
+ * in its later runs too.
  */
 export function isTransientClient(member: UnsignedMember): boolean {
   const { weight, durable, status } = member

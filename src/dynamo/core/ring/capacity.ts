@@ -35,9 +35,10 @@ export interface CapacityBounds {
    */
   readonly slackPerMille: number
   /**
-   * Slack when there are more zones than a partition needs and zones are large. Which peer is
-   * nearest then depends on the sizes of all zones; a stricter balance works against that order,
-   * and a newcomer in one of four zones would move up to 1.5 times the minimum instead of 1.1.
+   * Slack when there are more zones than a partition needs and zones are large. Which peers a
+   * partition prefers then depends on the sizes of all zones, and tight capacities would turn many
+   * partitions away from those peers. With less slack, a newcomer in one of four zones would move
+   * up to 1.5 times the fewest possible copies, instead of 1.1 times.
    */
   readonly zoneSlackPerMille: number
   /**
@@ -48,7 +49,7 @@ export interface CapacityBounds {
   /**
    * Slack of durable peers in a ring that also has non-durable ones. They have to take the durable
    * copies of everything; with less slack each tab that joins would push copies around among them,
-   * and move up to 1.6 times the minimum.
+   * and move up to 1.6 times the fewest possible copies.
    */
   readonly durableSlackPerMille: number
   /**

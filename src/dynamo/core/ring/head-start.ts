@@ -2,11 +2,12 @@
  * Weight correction for rendezvous hashing with N owners. A heavy peer's distances are multiplied
  * by a factor below 1, its *head start*, so that its load follows its weight.
  *
- * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of weight
- * 1. But a partition needs N distinct peers, and the first cannot be chosen again. Among twelve
- * peers of weight 1 it would be one of three owners only three times as often. For all places but
- * the first, this is the coupon collector's problem: getting m of Q partitions takes Q/Q + Q/(Q-1)
- * + ... + Q/(Q-m+1) draws. The head start compensates for the extra draws.
+ * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of
+ * weight 1. But a partition needs N distinct peers, and the first cannot be chosen again. So beside
+ * twelve peers of weight 1, the heavy peer would be among a partition's three owners only three
+ * times as often as each of them, and not four times. For all places but the first, this is the
+ * coupon collector's problem: getting m of Q partitions takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1)
+ * draws. The head start compensates for the extra draws.
  *
  * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares
  * its zone: it competes within the zone for one place, where tokens alone are fair.

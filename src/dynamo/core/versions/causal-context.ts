@@ -8,10 +8,11 @@
  * A context does not say which value an event carried; that is what a record is for (`record.ts`).
  *
  * **What is forgotten.** A key may be written by any number of actors, so a context keeps only the
- * most recently active ({@link truncated}; the paper truncates by wall time, section 4.4).
- * Forgetting an event that no current sibling stands for turns "seen" into "not seen": nothing is
- * lost, and a replica that still holds the value may bring it back as a sibling. A dot must never
- * be reused, so no counter is ever taken from a context.
+ * most recently active ({@link truncated}; the paper truncates by wall time, section 4.4). The
+ * event of a current sibling is never forgotten. Forgetting another event turns "seen" into "not
+ * seen". That loses no write, but a replica that still holds the superseded value may bring it back
+ * as a sibling. A replica never takes its next counter from a context, which may have forgotten its
+ * last one, because a dot must never be reused.
  *
  * An event is named by a *dot*: its actor and a counter (`dot.ts`). An actor's *stamp* is the
  * logical time of its last activity, and decides only which actors are forgotten first.

@@ -1,6 +1,7 @@
 /**
- * Encodes a context as a token and authenticates it with an HMAC. `context-token.ts` describes the
- * format and verifies it. This half is separate, because a page loads it before the engine.
+ * Encodes a context as a token and authenticates it with an HMAC, which is called *sealing* it.
+ * `context-token.ts` describes the format and verifies it. This half is separate, because a page
+ * loads it before the engine.
  */
 import { concatBytes } from '../bytes/bytes.ts'
 import { truncated } from './causal-context.ts'

@@ -34,7 +34,7 @@ const OVERHEAD_BYTES: number = HEAD_BYTES + MAC_BYTES + CRC_BYTES
 const READ_AGAIN = 'Read again to get a fresh context.'
 
 /**
- * The seal of a cluster.
+ * The *seal* of a cluster: the HMAC key that authenticates its tokens, with its cluster tag.
  *
  * @param secret the cluster's secret, shared by all its peers. @default none: an open cluster
  */

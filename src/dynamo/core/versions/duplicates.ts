@@ -1,8 +1,8 @@
 /**
- * Deduplication at a merge. A put that was hedged or has failed over may get a dot from each of two
- * coordinators. A later write covers one of them, and hides the other by naming its request
- * (`record.ts`). But a sibling names only the latest requests, so after a few dozen writes the
- * second dot would show as a conflict.
+ * Deduplication at a merge. A caller sends its put to a second coordinator if the first is slow or
+ * silent, so one put may get a dot from each. A later write covers one of them, and hides the other
+ * by naming its request (`record.ts`). But a sibling names only the latest requests, so after a few
+ * dozen writes the second dot would show as a conflict.
  *
  * So a replica drops such a *duplicate* as soon as it recognises it. The dot stays in the context,
  * which is how any superseded write is stored. Every other replica then drops it in an ordinary
@@ -34,8 +34,9 @@ export function withoutDuplicates(
     sibling => shown.has(sibling.request) && !isLateDuplicate(sibling)
   )
   if (siblings.length === merged.siblings.length) return merged
-  // A caller may retry a request with a newer context. That second dot has replaced values, and
-  // nothing would be left of them without it. So each value of the copy needs a successor.
+  // A caller may retry a request with a newer context. The second dot has then superseded values
+  // that the first has not, and dropping it would lose them without a successor. So duplicates are
+  // dropped only if each sibling of the copy is still there, or is named by one that is.
   const deduplicated = { context: merged.context, siblings }
   const isSafe =
     siblings.length > 0 && copy.siblings.every(({ request }) => writeOf(deduplicated, request))

@@ -2,9 +2,10 @@
  * The hash of a record: 64 bits over its context, and the dot, size and CRC-32 of each sibling.
  * Replicas are compared by it. It reads no value: the CRC is the end of the request id.
  *
- * Like the hashes of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that
- * chooses its dots. Every replica computes it for every write, so it is made without encoding the
- * record. `dynamo/protocol/machine/lying-members.md` says what a collision can do.
+ * Like the hashes of a Merkle trie (`merkle-trie.ts`), it makes an accidental collision unlikely,
+ * but a member that chooses its dots can cause one. Every replica computes it for every write, so
+ * it is made without encoding the record. `dynamo/protocol/machine/lying-members.md` says what a
+ * collision can do.
  */
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -27,8 +28,9 @@ interface Hashed {
 const state = new Int32Array(2)
 
 /**
- * The hash as 8 bytes. Of a long context (`long-contexts.ts`) it covers only the newest actors.
- * The older actors travel with each write and each copy.
+ * The hash as 8 bytes. With full replication a context can be *long*, with thousands of actors
+ * (`long-contexts.ts`). The hash covers only the newest of them. Replicas still get the older
+ * actors, which travel with each write and each copy.
  *
  * The hash is stored, and peers compare it in each Merkle exchange. So it must not come to cover more:
  * during a rolling upgrade, equal copies would then differ, and be sent again and again.

@@ -1,7 +1,8 @@
 /**
  * Deduplication of coalesced writes. A *series* is the offline edits of one key that replace each
- * other in the outbox, in one run of a device. Only the last edit is sent, but a copy of the
- * device's folder may hold any of them as unsent. Their request ids are too many to remember, so
+ * other in the outbox, in one run of a device. Only the last edit is sent. But a backup of the
+ * device's folder may hold an earlier one as unsent, and sends it when it is restored. That edit
+ * must not come back as a sibling. The request ids of all the edits are too many to remember, so
  * one high-water mark stands for them all.
  *
  * That marker is encoded as a request id: 16 digits for the series, 8 for a sequence number, and a
