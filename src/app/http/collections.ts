@@ -38,7 +38,12 @@ import { pageReply } from './pages.ts'
 import { contextReply, jsonReply, type Reply } from './replies.ts'
 import { untyped } from './untyped.ts'
 import { decodableWeightOf, weightOf } from './weights.ts'
-import { mustBeMergePatch, mustBeWholeValue, mustNotBeJsonPatch } from './write-headers.ts'
+import {
+  mustBeMergePatch,
+  mustBePlainJson,
+  mustBeWholeValue,
+  mustNotBeJsonPatch
+} from './write-headers.ts'
 
 interface Opened {
   readonly collection: Collection<unknown>
@@ -154,6 +159,7 @@ export async function patchEntry(call: Call): Promise<Reply> {
 export async function patchConflicts(call: Call): Promise<Reply> {
   const { collection, kind, id, key } = await writableOf(call, false)
   mustGrantKey(call.login, key, 'read')
+  mustBePlainJson(call.request)
   const body = await call.body()
   const result = await call.decoding(weightOf(body) + (await storedWeightOf(call, key)), () => {
     const { conflicts, value } = resolutionIn(jsonOf(body))

@@ -229,11 +229,14 @@ function preflightReply({ headers }: Request, operations: Operations): Reply {
     'access-control-allow-methods': methodsOf(operations),
     'access-control-allow-headers': headers.get('access-control-request-headers') ?? '',
     'access-control-max-age': '600',
-    ...('PATCH' in operations && acceptPatch)
+    // A merge patch is made to what a GET gives. The route of conflicts has a body of its own.
+    ...('PATCH' in operations && 'GET' in operations && acceptPatch)
   }
   return { status: 204, headers: allowed, body: undefined }
 }
 
 function methodsOf(operations: Operations): string {
-  return [...Object.keys(operations), 'HEAD', 'OPTIONS'].join(', ')
+  return [...Object.keys(operations), ...('GET' in operations ? ['HEAD'] : []), 'OPTIONS'].join(
+    ', '
+  )
 }

@@ -74,6 +74,12 @@ export function mustBeMergePatch(request: Request): void {
   if (![mergePatchType, ...plainTypes].includes(mediaTypeOf(request))) throw otherPatch()
 }
 
+/** Refuses a body that is declared as something other than plain JSON. */
+export function mustBePlainJson(request: Request): void {
+  if (!plainTypes.includes(mediaTypeOf(request)))
+    throw new HttpError(415, 'ERR_USAGE', 'Send the body as application/json. Nothing was written.')
+}
+
 /**
  * Refuses a body that looks like a JSON Patch: applied as a merge patch, its steps would replace
  * the entry. A client that means that says so by the media type.

@@ -196,12 +196,14 @@ export function endingsOf(
     if (isKept && ended.length === 0) return []
     const [latest] = winner.writes
     const valuesAfter = (edit: Edit): readonly Dotted[] => {
-      const isReused = isKept && isStamped(latest)
+      // A choice is a write, also that of the shown value. If Ada chooses the other one meanwhile,
+      // both choices stay. A dismissal says nothing for the shown value, and keeps its stamp.
+      const isReused = choice === undefined && isStamped(latest)
       const replaced = isKept ? [...winner.writes, ...ended] : ended
       const written = isReused
         ? replacing(latest, replaced.slice(1))
         : edit.stamp?.({
-            json: JSON.stringify(isKept ? winner.value : choice.value),
+            json: JSON.stringify((choice ?? winner).value),
             timeMs: timeAfter(latest, edit.wallMs),
             replaced
           })

@@ -227,3 +227,11 @@ test('an entry shows its issues and its expiry, and a PUT with a context respect
   const { json } = await send('GET', path)
   expect([json['value'], json['expiresAt']]).toEqual([{ ...milk, done: true }, undefined])
 })
+
+test('the route of conflicts names only what it takes', async () => {
+  const { send } = await shop()
+  const { headers } = await send('OPTIONS', conflictsPath)
+  expect([headers.get('allow'), headers.get('accept-patch')]).toEqual(['PATCH, OPTIONS', null])
+  const asXml = { 'content-type': 'application/xml' }
+  expect((await send('PATCH', conflictsPath, '{}', asXml)).status).toBe(415)
+})

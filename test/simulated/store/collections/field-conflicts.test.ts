@@ -150,6 +150,17 @@ describe.each([
     expect([last.value?.title, losersOf(last)]).toEqual(['Funghi', { title: ['Tonno'] }])
   })
 
+  test('two concurrent choices both stay', async () => {
+    const { at, part, end, item } = await withTwoTitles()
+    const choose = (value: string) => (peer: Peer) =>
+      resolveConflicts(costs(peer), '1', item.conflicts?.title, { value })
+    part()
+    await at(ada, choose('Funghi'))
+    await at(ben, choose('Diavola'))
+    const last = await end()
+    expect([last.value?.title, losersOf(last)]).toEqual(['Diavola', { title: ['Funghi'] }])
+  })
+
   test('a choice brings no deleted entry back', async () => {
     const { at, end, item } = await withTwoTitles()
     await at(cem, peer => costs(peer).delete('1'))
