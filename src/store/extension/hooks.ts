@@ -1,4 +1,9 @@
-/** The hooks by which the layers above the store take part in one running peer (`README.md`). */
+/**
+ * The hooks by which the layers above the store take part in one running peer (`README.md`).
+ *
+ * A *continuous backup* uploads a server's commits to a bucket, in batches that are called
+ * *segments*. A server is *fenced* once another server has taken its backup over.
+ */
 import type { IslandMode } from '../../dynamo/core/members/island.ts'
 import type { UserLimit } from '../../dynamo/core/members/user-limit.ts'
 import type { WriteCheck } from '../../dynamo/core/write-check.ts'
@@ -27,13 +32,17 @@ export interface PeerHooks extends WriteCheck, UserLimit {
    */
   awaitBackup?: (priority?: BackupPriority) => Promise<void>
   /**
-   * Announces work whose steps each await the backup, one after the other. Until the returned
-   * function is called, the backup holds no awaited segment back for a group commit.
+   * Announces work whose steps each await the backup, one after the other. The backup may otherwise
+   * hold a segment back so that later commits share its upload, which would delay every step. Until
+   * the returned function is called, it holds back no segment that somebody waits for.
    */
   beginBackupBacklog?: () => (() => void) | undefined
 }
 
-/** A user waits for foreground work. Background work takes the segment that is due anyway. */
+/**
+ * A user waits for foreground work. Background work can wait a little longer, for the segment that
+ * is due anyway.
+ */
 export type BackupPriority = 'foreground' | 'background'
 
 /** Returns `undefined` if there is nothing to wait for. The promise never rejects. */
@@ -48,7 +57,10 @@ export interface EngineView {
   /** True if this server has ever been restored from a backup. */
   wasRestored(): boolean
   islandMode(): IslandMode
-  /** True if the storage may soon take only the writes that can use its reserve. */
+  /**
+   * True if the storage may soon take only the writes that can use its *reserve*, the space that a
+   * full disk keeps for urgent writes.
+   */
   isNearlyFull(): boolean
 }
 
@@ -57,14 +69,15 @@ export const hooksKey: unique symbol = Symbol.for('dynamesh.hooks.1')
 
 export const newHooks = (): PeerHooks => ({ validator: undefined, beforeStop: new Set() })
 
-/** An app's test double of a peer has no hooks, so it gets some that nobody calls. */
+/** Returns a peer's hooks. An app's test double of a peer has none, so it gets dummies. */
 export function hooksOf(peer: object): PeerHooks {
   return (peer as { [hooksKey]?: PeerHooks })[hooksKey] ?? newHooks()
 }
 
 /**
- * Lets work of which no device keeps a copy, such as an invoice number, wait for the backup.
- * Otherwise a lost machine could give that number again.
+ * Waits until the backup has this server's commits. Await it after a write of which no device keeps
+ * a copy, such as the last invoice number. Otherwise, if the machine were lost, the restored server
+ * could give out that number again.
  */
 export function backedUp(peer: object, priority?: BackupPriority): Promise<void> | undefined {
   return hooksOf(peer).awaitBackup?.(priority)

@@ -11,8 +11,9 @@ import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
 /** What every peer asks. */
 export interface OutboxPolicy {
   /**
-   * True if the writes of this key are dependent writes. The outbox sends such a write only when
-   * its dependencies and all earlier writes are through. `name` is the key by `toMapKey`.
+   * True if the writes of this key are *dependent writes*, such as the "submit" of a report with a
+   * photo. The outbox sends such a write only when its dependencies and all earlier writes have
+   * reached the server. `name` is the key by `toMapKey`.
    */
   isDependent(name: string): boolean
   dependenciesOf(write: KeyValue): readonly Dependency[]
@@ -47,7 +48,10 @@ export interface Milestones {
   reached(milestone: string, signal: AbortSignal): Promise<void>
 }
 
-/** A device's record of its dependent writes, for the case that a restore takes their effects. */
+/**
+ * A device's record of its dependent writes. If the servers are restored from a backup that lacks
+ * their effects, it tells which of them to send again.
+ */
 export interface Journal {
   /** The owners have acknowledged this dependent write. */
   keep(write: KeyValue): void

@@ -8,9 +8,11 @@ import { isDeleted, type StoredRecord } from '../../../dynamo/core/versions/reco
 import type { Run } from './run.ts'
 
 /**
- * True at a device for a record whose values have all expired. A wrong date must not cost data, so
- * two kinds of peer hide nothing: a server, whose backups run unattended, and a frozen storage,
- * which `moveGroup` deletes after its export.
+ * True at a device for a record whose values have all expired.
+ *
+ * A clock that is set too far ahead would leave valid values out of a backup, so two kinds of peer
+ * hide nothing. One is a server, whose backups run unattended. The other is *frozen*: its group is
+ * moving to a new link, and `moveGroup` deletes its storage after the export.
  */
 export function isHidden(
   { options, isFrozen, clock, protocol }: Run,

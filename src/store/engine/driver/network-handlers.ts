@@ -3,9 +3,9 @@
  * (`driver.ts`). This file also makes and checks the *hello*, the handshake message by which a peer
  * is admitted. A *greeting* is the content of a valid hello.
  *
- * The *seal* wraps and unwraps a hello. The *gate* decides whom this peer lets in. A *forwarded*
- * hello has come through a gateway server. `duplicated` reports that another process runs with this
- * peer's identity.
+ * The *seal* encrypts and decrypts a hello, if the cluster has a secret. The *gate* decides whom
+ * this peer lets in. A *forwarded* hello has come through a *gateway*, a server that passes on a
+ * client's messages. `duplicated` reports that another process runs with this peer's identity.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -84,7 +84,10 @@ export function handlers(
     if (takesMembers) passOnRestore(validated.greeting)
     return { admit: true }
   }
-  /** Passes on the restore that a server's hello tells of. Its ages become times of this clock. */
+  /**
+   * Passes on the news, in a server's hello, that the servers were restored from a backup. The
+   * hello gives the backup's times as ages, which here become times of this peer's clock.
+   */
   const passOnRestore = (greeting: Greeting): void => {
     const { restoredAtMs: atMs, backupAgeMs = 0, lostAgesMs = [] } = greeting
     if (atMs === undefined) return
@@ -127,9 +130,10 @@ export function handlers(
     )
   }
   const refusedByOther: PeerHandlers['refused'] = (peer, { code, message }) => {
-    // A duplicate identity may be only this peer's own connection from before a reload. But a peer
-    // drops those when it admits a new run. So if it has admitted this run before, another process
-    // really has the same key.
+    // The other peer says that this peer's id is connected there already. That may be only this
+    // peer's own connection from before a reload. But the other peer drops such old connections
+    // when it admits a new run. So if it has admitted this run before, another process really has
+    // the same key.
     if (code === 'ERR_DUPLICATE_IDENTITY' && admittedBy.get(peer)) duplicated()
     // A new ticket may let this peer in.
     if (message === refusalMessages.cutOff) tickets?.cutOff()

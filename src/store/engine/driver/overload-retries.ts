@@ -18,7 +18,10 @@ import { PausedWrites, type OrderedWrite } from './paused-writes.ts'
 
 /** A pause takes between half and all of the delay of this backoff. */
 const pauseBackoff = { firstMs: 400, longestMs: 3200 } as const
-/** The last attempt gets this part of the timeout, because a shorter attempt would only be late. */
+/**
+ * The pauses leave this part of the timeout for the last attempt. With less time, its answer would
+ * only come too late.
+ */
 const lastAttempt = { share: 0.2, msMax: 1000 } as const
 
 export interface OverloadRetriesDependencies {
@@ -188,7 +191,8 @@ function afterRetries(
   return {
     ...last,
     mayHaveHappened: last.mayHaveHappened || indeterminate !== undefined,
-    // The overload has left this attempt little time, so its silent owners must not pass for absent.
+    // The pauses have left the last attempt little time. So if it has missed its quorum, that is
+    // reported as an overload, and not as a sign that the owners are away.
     isOverload: last.isOverload || (last.status === 'quorum' && isOutOfTime)
   }
 }

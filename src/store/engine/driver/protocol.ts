@@ -87,7 +87,9 @@ export class Protocol {
     return this.#peer.member?.catchUp.isUnderWay ?? false
   }
 
-  /** Empty unless this peer stores everything. */
+  /**
+   * How far this peer's first download of its group's data is. Empty unless it is a full replica.
+   */
   get syncProgress(): Pick<GroupState, 'firstSync' | 'syncedAt'> {
     const firstSync = this.#peer.member?.firstSync
     if (firstSync?.told === undefined) return {}
@@ -169,16 +171,17 @@ export class Protocol {
   }
 
   /**
-   * How far this peer's wall clock is ahead of the servers'. The time less this lead decides
-   * whether a value is overdue.
+   * How far this peer's wall clock is ahead of the servers'. Subtract it from the wall time before
+   * you check whether a value has expired.
    */
   get clockLeadMs(): number {
     return this.#peer.clocks.leadNowMs
   }
 
   /**
-   * The latest cluster time that this peer has heard. One that is back from a long absence adopts
-   * that time only when it has rejoined, but what it remembers is old at once.
+   * The latest cluster time that this peer has heard. A peer that is back from a long absence sets
+   * its own cluster time only when it has rejoined. But the ages of what it remembers must include
+   * the absence at once, so the time that others have reported counts here too.
    */
   get clusterMs(): number {
     return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.reportedMs ?? 0)
@@ -213,15 +216,18 @@ export class Protocol {
   }
 
   /**
-   * True if a read proves too little, as when this browser, which may have missed writes, is the
-   * only owner among those that `replied`.
+   * True if a read's answer may lack acknowledged writes. That is so, for example, if the only
+   * owner that has `replied` is this browser, which may have missed writes while it was closed.
    */
   isUnproven(key: Uint8Array, replied: readonly string[]): boolean {
     if (!replied.includes(this.peerId)) return false
     return areUnproven(this.#peer, this.partitionOf(key), replied, () => this.holds(key))
   }
 
-  /** True if the owners of the list have said that they never received its partition. */
+  /**
+   * True if the list may lack any item, because its owners have said that they never received its
+   * partition. At a full replica, it is true during the first download.
+   */
   isOrphaned(list: Uint8Array): boolean {
     // A full replica asks no other owner, and what it has told itself earlier may be outdated.
     if (this.isPartlySynced || this.isFullReplica) return this.isPartlySynced
@@ -238,6 +244,7 @@ export class Protocol {
     )
   }
 
+  /** The owners whose copies this peer relies on. A full replica relies on its own alone. */
   ownersReliedOn(key: Uint8Array): readonly PeerId[] {
     return reliedOnAmong(this.#peer, this.owners(key))
   }
@@ -311,8 +318,9 @@ export class Protocol {
   }
 
   /**
-   * Begins to read the feed of the list with this prefix. The event `watched-changed` with this
-   * name tells of each page.
+   * Begins to read the change feed of the list with this prefix. The event `watched-changed` with
+   * this name tells of each page. The returned `Follower` is the reader's place in that feed, and
+   * has nothing to do with a follower tab.
    */
   followList(prefix: Uint8Array, start: Position | 'now', name: string, r: number): Follower {
     const anyItem = concatBytes(prefix, Uint8Array.of(0))
@@ -331,7 +339,10 @@ export class Protocol {
     this.#driver.step(() => this.#peer.followers.delete(follower))
   }
 
-  /** Enters a visitor of this peer into a room, changes it, or says that it is still there. */
+  /**
+   * Enters a *visitor* of this peer, which is a participant of a presence room, into that room.
+   * Later calls change its state, or say that it is still there.
+   */
   showVisitor(...visitor: Parameters<RingPeer['rooms']['show']>): void {
     this.#driver.step(() => this.#peer.rooms.show(...visitor))
   }
@@ -409,7 +420,10 @@ export class Protocol {
     return this.#driver.stop()
   }
 
-  /** The last write of a run: it lets the next one mint its dots under the same id. */
+  /**
+   * The last write of a run. It saves the id under which this run's writes appear in vector clocks,
+   * so that the next run can go on with that id.
+   */
   mintingIdRow(): StorageOperation {
     return this.#peer.member?.mintingIdRow(this.#startedWallMs) ?? takeMintingId
   }

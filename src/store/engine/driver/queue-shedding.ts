@@ -17,8 +17,9 @@
  */
 
 /**
- * A streak of refusals begins only if the open calls have grown within `grown`. It is a lasting
- * overload after `lasting`, and ends after `quiet` without a refusal.
+ * The timings of a *streak*, in which one call after another is refused for overload. A streak
+ * begins only if the number of open calls has grown within the last `grown` ms. It is a lasting
+ * overload once it has gone on for `lasting` ms, and it ends after `quiet` ms without a refusal.
  */
 const streakMs = { grown: 1000, lasting: 1000, quiet: 1000 } as const
 /** A cluster that has served nothing for this long has stalled. */
@@ -28,7 +29,10 @@ const stalledMs = 1000
  * that it can spare.
  */
 const filledShare = 0.7
-/** The part of its timeout that an excess call waits. A caller that retries at once cannot spin. */
+/**
+ * The part of its timeout that an excess call waits before it is refused. Without that wait, a
+ * caller that retries at once would spin.
+ */
 const excessWaitShare = 0.1
 /** The rate at which the queue begins work (`#workPerMs`) is an average over about this time. */
 const rateWindowMs = 2000

@@ -45,7 +45,7 @@ export interface Run {
   readonly tickets: TicketHolder | undefined
   /** True while the storage's data moves to a new invite link (`../disk/frozen-mark.ts`). */
   readonly isFrozen: boolean
-  /** Seals the contexts that callers get. */
+  /** Authenticates the contexts that callers get, so that a caller cannot forge one. */
   readonly seal: ContextSeal
 }
 

@@ -11,7 +11,7 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { checkRange, type CheckedRange, type CheckedRequestOptions } from './options.ts'
 import type { KeyPart } from '../../api/keys.ts'
 
-/** A caller's context, not yet opened. */
+/** A context as the caller has passed it, not yet decoded or authenticated. */
 export type ContextToken = ReturnType<typeof contextInput>
 
 interface Abortable {

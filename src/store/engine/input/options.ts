@@ -47,7 +47,8 @@ export interface CheckedPeerOptions {
   /** Empty if it is `cluster`. */
   readonly firstCluster: string
   /**
-   * Keeps the peer offline while its invite link is unconfirmed. Only a group with a roster has it.
+   * Keeps the peer offline until it knows that its invite link is still the group's newest. Only a
+   * group with a roster has it.
    */
   readonly gate: NetworkGate | undefined
   /** Only for a storage that a group has kept from an earlier link. */
@@ -354,7 +355,10 @@ export interface TabCall {
   readonly number: number
   /** The tab has had the answers to all calls before this one, and repeats none of them. */
   readonly firstOpen: number
-  /** True if it replaces, or contains, whatever the tab's earlier calls write to its key. */
+  /**
+   * True if the call's write replaces, or contains, whatever the tab's earlier calls write to its
+   * key.
+   */
   readonly overwrites: boolean
   /** True if the tab has sent it before, to this leading tab or to an earlier one. */
   readonly isRepeated: boolean
@@ -371,9 +375,15 @@ export interface CheckedRequestOptions {
   readonly force: boolean
   /** True for a delete of an up-to-date value that the calling tab shows. It waits for no owner. */
   readonly isMade?: boolean
-  /** See `store/support/write-step.ts`. */
+  /**
+   * True if the servers must validate this write apart from the unsent writes before it, so that
+   * the outbox must not coalesce them (`store/support/write-step.ts`).
+   */
   readonly isStep?: true | undefined
-  /** The server-rendered writes that the edit was applied to, and that it must supersede. */
+  /**
+   * The writes that the user has edited in a server-rendered page. This device may not have them
+   * yet, and the edit must supersede them all the same.
+   */
   readonly rendered?: readonly SupersededWrite[]
   /** Set for a write that a tab has called. */
   readonly call?: TabCall | undefined

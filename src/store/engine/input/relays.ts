@@ -15,7 +15,8 @@ export function relaysOption(reader: OptionReader, secrets: readonly string[]): 
       'ERR_OPTIONS',
       'relays takes URLs like https://relay.example, without a user, query or fragment'
     )
-  // A relay can test guesses of the secret against the topic, as fast as it likes.
+  // Members meet at a relay under a topic that is derived from the secret. So the relay can test
+  // guesses of the secret as fast as it likes, and only a random secret is safe.
   const areRandom = secrets.length > 0 && secrets.every(isGeneratedSecret)
   if (relays.length > 0 && !areRandom && !isReadOnlySecret(secrets[0]))
     reader.problem('ERR_SECRET_REQUIRED', 'relays need a secret that createSecret() has made')

@@ -33,9 +33,15 @@ import { namedFields } from './named-invite.ts'
 
 /** The checksum detects accidents only. A forger can compute it. */
 const checksumBytes = 4
-/** Matches also if the start or the end of the fragment is damaged, or all of it is escaped. */
+/**
+ * Finds a field of an invite in a link's fragment, also if the start or the end of the fragment is
+ * damaged, or all of it is percent-escaped.
+ */
 const INVITE_FIELD = /(?:^|&|%26)(?:secret|replicas|join)(?:=|%3D)/i
-/** An invite behind a route that is cut short. A mere `secret` there may be the app's own field. */
+/**
+ * Recognises an invite that follows a hash router's route, and whose end is cut off. It looks at
+ * the secret's value too, because an app may have a field `secret` of its own.
+ */
 const INVITE_START = /secret=(?:view-[\da-f]{8}|(?:\w{5}-){4}\w{5}&(?:amp;)?relay)/
 const INVITE_CLUSTER = /^group-[\da-f]{32}$/
 const ROSTER = /^[\da-f]{64}$/

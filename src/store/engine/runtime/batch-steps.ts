@@ -6,9 +6,9 @@ import { pause } from '../../support/pause.ts'
 export const writesPerStep = 1024
 
 /**
- * Calls `act` for each write. If they are more than one step takes, each step is a task of its own,
- * and the promise for their end is returned. Steps are counted and not timed, so that a simulated
- * run has them too.
+ * Calls `act` for each write. Writes that fit into one step are done at once. With more, each step
+ * is a task of its own, and the result is a promise for the end of the last. Steps are counted and
+ * not timed, so that a simulated run has them too.
  */
 export function inSteps<Write>(
   clock: Clock,

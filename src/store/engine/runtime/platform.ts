@@ -28,7 +28,10 @@ export interface JoiningNetwork extends Network {
   join(addresses: readonly string[]): void
   /** Why a peer, or an address to join by, is not reached directly. @default not known */
   obstacle?(target: string): Obstacle | undefined
-  /** The relays that are no members. @default none */
+  /**
+   * The `dynamesh relay` servers that this peer uses, which are not members of the ring. @default
+   * none
+   */
   relays?(): readonly RelayStatus[]
   /** True while a relay has more peers than are connected, or has yet to answer. @default false */
   mayBeIntroduced?(): boolean
@@ -50,7 +53,7 @@ export interface NetworkSettings {
   readonly announce: readonly string[]
   readonly relay: boolean
   readonly join: readonly string[]
-  /** URLs of the relays that are no members. */
+  /** URLs of `dynamesh relay` servers, which are not members of the ring. */
   readonly relays: readonly string[]
   /** The keys that follow from the secrets, the new one first. They name the topics at a relay. */
   readonly clusterKeys: readonly Identity[]

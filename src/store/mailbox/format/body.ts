@@ -40,13 +40,21 @@ export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
 /** A larger body is one big value, which is mostly compressed already and would hold up a page. */
 const compressedBytesMax = 512 * 1024
 
-/** The wire's `SyncSource`. A page reads a mailbox before it has the table of all messages. */
+/**
+ * These fields repeat the wire format's `SyncSource`, because a page reads a mailbox before it has
+ * loaded the table of all messages.
+ */
 const sourceFields = { origin: hex(1, 8), keys: uint(2), awaited: optionalHex(3, 8) }
 
 const summaryFields = {
-  /** Tells a newcomer whether the mailbox is a whole replica (`serverless/first-sync.ts`). */
+  /**
+   * Tells a newcomer whether the mailbox has all of the group's data (`serverless/first-sync.ts`).
+   */
   source: needed(part(1, 'SyncSource', codecOf('the source of a sync', sourceFields))),
-  /** The writer and its date: a second clock for deleting expired values. */
+  /**
+   * The writer and its wall time. A device deletes an expired value only once a second clock
+   * agrees, and this can be that clock.
+   */
   writer: peer(2),
   wallMs: uint(3),
   /** True tells all members to upload nothing. */

@@ -13,7 +13,8 @@ import { bytes, needed, optionalBytes, rowCodec } from '../../../dynamo/protocol
 
 /**
  * An entry has its key, or only the key's ring position (`place`) if nothing but *graves* is left.
- * A grave outlasts a garbage-collected tombstone, and does not store its key.
+ * A grave is the small record that stays when a tombstone is garbage-collected, and it does not
+ * store its key.
  */
 export type EntryFields =
   | { readonly key: Uint8Array; readonly record: WholeRecord }

@@ -1,7 +1,8 @@
 /**
  * Appends one *segment*, an encrypted and signed batch of entries, to a mailbox. The append is a
  * compare-and-swap on the *listing*, the names of the mailbox's segments. It then advances this
- * device's checkpoint (`checkpoint.ts`). `../README.md` has the overview.
+ * device's *checkpoint*, its record of the segments that it has merged (`checkpoint.ts`).
+ * `../README.md` has the overview.
  *
  * The relay refuses a segment if the mailbox is full. A refusal shows the mailbox's *capacity*,
  * which is remembered for a while. The *reserve* is extra space that ordinary edits may not use.
@@ -72,7 +73,8 @@ export class Appender {
 
   /**
    * Returns a signed, empty segment. It proves to the relay that this member may write, and so may
-   * join the writers' queue. See {@link proofNumber}.
+   * join the queue in which competing writers take turns. Its number is one that no stored segment
+   * has, so a reader has no copy to replay ({@link proofNumber}).
    */
   async proof(): Promise<Uint8Array> {
     const digest = listingDigest([])
@@ -203,7 +205,8 @@ export class Appender {
   #summary(isLast: boolean): Summary {
     const { run } = this.#exchange
     const own = run.ringPeer.firstSync.told
-    // A member that has left drops its copies, and must not compact by what remains.
+    // A member that leaves drops its copies. It must append nothing more, because a compaction
+    // would rewrite the mailbox from what remains of its replica.
     if (own === undefined || run.protocol.isLeaving)
       throw new StoreError('ERR_MAILBOX', 'This peer is leaving its group.')
     return {

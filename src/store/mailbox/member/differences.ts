@@ -4,8 +4,8 @@
  *
  * An entry is identified by its *place*, the ring position of its key. A place is *dirty* if either
  * side has changed there, and *pending* once a read has shown a difference. Both sets are in
- * memory. So each start scans all keys once, unless the replica still has the digest of the
- * checkpoint (`checkpoint.ts`).
+ * memory. So each start scans all keys once, unless the replica's hash is still the one that was
+ * stored when both sides were last equal (`checkpoint.ts`).
  *
  * A change on either side marks its place as dirty. `refresh` reads the dirty entries, compares
  * their hashes with the mailbox's, and queues those that differ as pending. The upload takes them
@@ -25,8 +25,9 @@ export interface PendingEntry extends EntryRef {
 }
 
 /**
- * So many of the latest changes are uploaded first. More changes at once are an import, which gains
- * nothing by overtaking itself.
+ * Up to this many of the latest changes are uploaded first, so that a user's edit overtakes a
+ * backlog. More changes at once are an import, whose last entries are no more urgent than its
+ * first.
  */
 const recentPlacesMax = 64
 const noKey: Uint8Array = new Uint8Array(0)
@@ -36,8 +37,9 @@ export class Differences {
   readonly #dirty = new Map<string, EntryRef>()
   /**
    * The queues of pending entries, in the order of their upload. A new edit must not wait until a
-   * new mailbox is filled, and a photo must not hold up a small edit. Deletes go last, so that an
-   * upload which is cut short never has the delete of a move without its put.
+   * new mailbox is filled, and a photo must not hold up a small edit. Deletes go last, because an
+   * app moves an item by a put of one key and a delete of another. If an upload were cut short
+   * after the delete alone, the other members would lose the item.
    */
   readonly #pending = {
     recent: new Map<string, PendingEntry>(),

@@ -3,8 +3,9 @@
  * has merged (`checkpoint.ts`), and for each segment a *manifest*, which lists its entries
  * (`manifest.ts`).
  *
- * The invariant: the replica has durably merged every live entry of the checkpoint's segments. All
- * of this is a cache, and without it the device downloads the mailbox again.
+ * The invariant: the replica has durably merged every *live* entry of the checkpoint's segments,
+ * which is every entry that no newer segment replaces. All of this is a cache, and without it the
+ * device downloads the mailbox again.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
@@ -24,7 +25,10 @@ import {
 import { Contents } from './contents.ts'
 import { decodeManifest, encodeManifest, type Manifest } from './manifest.ts'
 
-/** This is far longer than an owner takes from fetching a mailbox to announcing a new link. */
+/**
+ * The age from which a segment can be settled (see `settle`). It is far longer than a group's owner
+ * takes from fetching the mailbox to announcing a new link.
+ */
 const settlingMs = 5 * 60_000
 
 export function storedBytesOf(names: readonly string[]): number {
@@ -115,8 +119,12 @@ export class KnownMailbox {
   }
 
   /**
-   * Marks the checkpoint's segments as settled (`people/receipts.ts`), if the newest of them is old enough.
-   * Call this only just after a check of the roster.
+   * Marks the checkpoint's segments as *settled*, if the newest of them is old enough. A settled
+   * segment has reached the group, which an acknowledged one may not have. To remove Cy, Ada
+   * downloads the mailbox, and then announces a new link. If Cy uploads between those two steps,
+   * the group never gets that edit (`groups/people/edits/uploaded-entries.ts`).
+   *
+   * So call this only just after the roster has shown that this device's link is still the newest.
    */
   settle(): void {
     const { names, summary } = this.#checkpoint

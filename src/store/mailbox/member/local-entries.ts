@@ -82,7 +82,10 @@ export class LocalEntries {
     graves.onAdded = place => changed({ place: toMapKey(place) })
   }
 
-  /** Lists all entries by place. It reads only index rows and graves, which are small. */
+  /**
+   * Lists all entries by place. It reads no records, only the Merkle tree's leaves (the index rows)
+   * and the graves, which are small.
+   */
   async scan(): Promise<ReadonlyMap<string, EntryRef>> {
     const refs = new Map<string, EntryRef>()
     await this.#walk(prefixes.index, ({ key, value }) => {

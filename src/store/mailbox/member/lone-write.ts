@@ -44,7 +44,8 @@ export interface LoneWriter extends Pick<SegmentSource, 'isSigned'> {
  * nobody has written, because the new entry shadows any older entry of its key.
  *
  * The segment repeats the summary of the newest segment, since one more key changes nothing about
- * whether the mailbox is whole. So there is no segment for an empty mailbox, or for an erased one.
+ * whether the mailbox has all of the group's data. The result is `undefined` for an empty mailbox,
+ * which has no summary to repeat, and for one that a member has erased.
  */
 export async function loneSegment(
   { environment, port, cipher, isSigned }: LoneWriter,

@@ -49,7 +49,10 @@ export class MailboxClient {
   readonly #options: MailboxClientOptions
   readonly #transport: Transport
   readonly #news = new News()
-  /** The listing that a first visit's page shows, until the first `list` has returned it. */
+  /**
+   * On a device's first visit, the page shows rows from the mailbox before the peer runs. This is
+   * the listing that those rows came from, until the first `list` has returned it.
+   */
   #shownNames: readonly string[] | undefined
   /**
    * This member's place in the writers' queue: not in it, waiting for the turn, holding the turn,

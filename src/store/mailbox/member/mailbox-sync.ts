@@ -157,7 +157,9 @@ export class MailboxSync {
    */
   pollIfDue(): void {
     if (this.#listedWallMs === undefined || this.#isInRound) return
-    // An import, or a member who is online, may have completed this replica without changing it.
+    // After an import, or a sync with a member who is online, this replica may know that it has all
+    // of the group's data, although no entry has changed. An upload then marks the mailbox as
+    // complete too.
     if (this.#state === 'synced' && canMarkWhole(this.#exchange)) this.#scheduleUpload()
     const ageMs = Math.abs(this.#exchange.run.clock.wallMs() - this.#listedWallMs)
     const hasMissedPoll = ageMs >= 2 * syncMs.poll
@@ -320,6 +322,7 @@ export class MailboxSync {
   async #round(kind: RoundKind): Promise<boolean> {
     const { known, run } = this.#exchange
     const { differences } = this.#rounds
+    // The gate confirms that this peer's invite link is still the group's newest.
     if (run.options.gate !== undefined) await run.options.gate.pass()
     const wasEmpty = known.checkpoint.names.length === 0
     if (this.#needsListing) {
@@ -351,8 +354,8 @@ export class MailboxSync {
   get #needsListing(): boolean {
     if (this.#listedWallMs === undefined) return true
     const { client } = this.#exchange
-    // A socket announces each append. Without a socket, an own edit is appended optimistically, and
-    // a conflict then causes a listing.
+    // A socket announces each append. Without a socket, each round lists the mailbox, unless it has
+    // an own edit. That edit is appended optimistically, and only a conflict then causes a listing.
     return client.hasSocket ? client.hasNews : !this.#hasOwnEdits
   }
 

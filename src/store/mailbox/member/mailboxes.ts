@@ -100,12 +100,13 @@ export class Mailboxes {
   }
 
   /**
-   * The seal that authenticates the peer's contexts. It also accepts the contexts that a page has
-   * made on a first visit (`handover.ts`).
+   * The *seal* is the key that authenticates the contexts which callers get. It also accepts the
+   * contexts that a page has made on a first visit (`handover.ts`).
    */
   get seal(): ContextSeal {
     const { seal, options } = this.#run
-    // A group can move before its first visit and during it, so that visit may have had any link.
+    // A group can move to a new invite link before a first visit and during it. So the page may
+    // have made its contexts under any of the group's links.
     const links = options.formerLinks?.map(({ cluster, secret }) => ({
       cluster,
       secrets: [secret]

@@ -18,7 +18,10 @@ import type { Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
 
 const grace = { firstMs: 1000, doublesAfter: 5 } as const
-/** More changes at once are an import, which gains nothing by overtaking itself. */
+/**
+ * At most this many changed entries may overtake an upload. More at once are an import, which is no
+ * more urgent than the upload.
+ */
 const overtakingEntriesMax = 64
 
 export class Preemption {

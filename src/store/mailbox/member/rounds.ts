@@ -83,7 +83,8 @@ export class Rounds {
 
   async #merge(names: readonly string[]): Promise<void> {
     const { known, run } = this.#exchange
-    // The device may have slept since the round began.
+    // The gate confirms that this peer's invite link is still the group's newest. It is asked again
+    // here, because the device may have slept since the round began.
     if (run.options.gate !== undefined) await run.options.gate.pass()
     const before = await known.contents()
     this.isDownloading = true
@@ -100,7 +101,8 @@ export class Rounds {
     if (before.live.size === 0 && alreadyStored === undefined) this.differences.reset()
     else this.differences.mailboxChanged(changed)
     await this.differences.refresh()
-    // An entry that the mailbox has replaced is newer there, unless the relay has gone back in time.
+    // An entry that has just changed in the mailbox is usually newer there, and needs no upload. If
+    // one needs it all the same, the relay may have gone back in time, and lost entries.
     if ([...this.differences.pending()].some(({ place }) => changed.has(place)))
       this.#listener.lostEntries()
   }
@@ -110,8 +112,9 @@ export class Rounds {
    * who moves to a group's new link already has nearly all of the new mailbox, and need not merge
    * that again. The scan also finds what she must upload.
    *
-   * A later download gets no scan. It may be repairing a damaged row, which the scanned index still
-   * lists as present.
+   * A later download gets no scan, because it may be meant to bring back a damaged record. The scan
+   * reads only keys and hashes, so it would list that record as present, and the download would
+   * skip it.
    */
   async #scanBeforeFirstDownload(
     merged: Contents
@@ -133,10 +136,12 @@ export class Rounds {
     const { firstSync, clocks, self } = run.ringPeer
     run.driver.step(() => {
       // The mailbox counts as the group's data only if another member wrote it, who had that data.
-      // At an empty mailbox, newcomers find only each other's edits.
+      // If two newcomers meet at an empty mailbox, they find only each other's edits. They mark it
+      // as *unconfirmed* (`wholeness.ts`), so that neither takes it for the whole group.
       const isOfGroup = summary.writer !== self && !isUnconfirmed(summary.source)
       if (isOfGroup || firstSync.state !== 'none') firstSync.receivedAll(summary.source)
-      // The writer may be another browser on this very phone, so the relay must agree too.
+      // A device deletes an expired value only once a second clock agrees. The writer may be
+      // another browser on this very phone, with the same clock, so the relay must agree too.
       if (summary.writer !== self)
         clocks.toldByMailbox(Math.min(summary.wallMs, client.relayWallMs))
     })

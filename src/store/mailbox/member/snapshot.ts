@@ -10,8 +10,9 @@ import { segmentBytesOf } from '../../../relay-formats/listing.ts'
 import { SegmentReader, type SegmentSource } from './segment-reader.ts'
 
 /**
- * The limits of a snapshot. The page stores an edit only after the snapshot is read, so a larger
- * mailbox is left to the replica.
+ * The limits of a snapshot. The page can store a user's edit only after the snapshot is read, which
+ * must therefore be quick. A larger mailbox gets no snapshot: the peer downloads it into its
+ * replica.
  */
 const snapshotMax = { listedBytes: 8 * 2 ** 20, decodedBytes: 32 * 2 ** 20, keys: 20_000 } as const
 
@@ -51,7 +52,7 @@ export async function readSnapshot(
 /** Takes the entries newest first, because the newest entry of a key shadows the older ones. */
 class LiveRecords {
   readonly records = new Map<string, WholeRecord>()
-  /** The ring positions of which only graves are left. */
+  /** The ring positions of deleted keys of which only graves are left. A grave stores no key. */
   readonly #graves = new Set<string>()
 
   addUnlessShadowed(entry: EntryFields): void {

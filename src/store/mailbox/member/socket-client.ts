@@ -30,8 +30,9 @@ const pong = { waitMs: 1250, bytesPerMs: 8 } as const
 /** The socket closes after this time if a relay answers pings, but not a request. */
 const answerMsMax = 30_000
 /**
- * Heartbeats replace listings for this long after the relay's last frame. A real request then brings
- * the relay's date, passes its `admit`, and postpones the mailbox's expiry.
+ * Heartbeats replace listings for this long after the relay's last frame. Then a real request is
+ * due, which does three things that a heartbeat does not: it brings the relay's date, lets the
+ * relay check this member's access again (its option `admit`), and postpones the mailbox's expiry.
  */
 const confirmingMsMaxDefault = 3_600_000
 

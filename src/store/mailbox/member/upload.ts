@@ -28,7 +28,10 @@ export class Upload {
   readonly #differences: Differences
   readonly #appender: Appender
   readonly #preemption: Preemption
-  /** Only an own append makes a member compact, so a visit without news reads no manifest. */
+  /**
+   * True after an append of this member, which is the only time that it compacts. So a visit
+   * without news need not load the segments' lists of entries (their *manifests*).
+   */
   #mayCompact = false
 
   constructor(exchange: Exchange, differences: Differences, appender: Appender) {
@@ -68,8 +71,9 @@ export class Upload {
   }
 
   /**
-   * Returns the entries of a compaction that travel in the segment of an edit. While writers queue,
-   * a compaction on its own would lose every race.
+   * Returns the entries of a compaction that travel in the segment of an edit. While other writers
+   * queue for their turns at the relay, a compaction in a segment of its own would always come too
+   * late for the compare-and-swap.
    */
   async #piggybackedEntries(): Promise<readonly EntryRef[]> {
     const contents = await this.#exchange.known.contents()
@@ -85,7 +89,8 @@ export class Upload {
   async #segmentsToCompact(): Promise<readonly string[]> {
     const { known } = this.#exchange
     const contents = await known.contents()
-    // A rewrite sends entries as they are now, so it would upload a pending entry out of order.
+    // A compaction sends each entry as the replica has it now. For a pending entry, that would be
+    // an upload ahead of its turn. So segments with such an entry are left alone.
     const pending = [...this.#differences.pending()]
     const outdated = new Set(pending.map(({ place }) => contents.live.get(place)?.segment))
     const current = known.checkpoint.names.filter(name => !outdated.has(name))

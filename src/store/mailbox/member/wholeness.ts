@@ -1,11 +1,14 @@
 /**
  * Decides whether a mailbox claims to have all of its group's data. The claim is the field `source`
- * in the summary of each segment (`../format/body.ts`). A source that has `awaited` is incomplete.
+ * in the summary of each segment (`../format/body.ts`). A source has an `origin`, which names a
+ * data set, and a number of `keys`. If it also has `awaited`, the origin whose data is still to
+ * come, it is incomplete.
  *
  * Suppose that a relay has lost a mailbox, and Cy, who was just invited, adds an item. The mailbox
  * then has all of Cy's replica, but the next visitor must not take that one item for the whole
  * list. So Cy marks the mailbox as *unconfirmed*, until a member comes who has synced before. The
- * mark is a source that is incomplete and has no keys, for which no replica of any release waits.
+ * mark is a source that is incomplete and has 0 keys. A replica waits only for a source that is
+ * larger than itself, so this mark makes no replica of any release wait.
  */
 import type { SyncSource } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Exchange } from './exchange.ts'
