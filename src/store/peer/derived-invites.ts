@@ -53,9 +53,9 @@ export function supersedes(next: Invite, old: Invite): boolean {
 }
 
 /**
- * Hashes a link for the field `replaces`. A full link and its read-only form share the read key, so
- * one hash serves both. The cluster's name would not do: it appears in logs and addresses, from
- * which a stranger could forge a successor.
+ * Hashes a link for the field `replaces`. A full link and its read-only form share the key that
+ * decrypts the group's mailbox, so one hash of that key serves both. The cluster's name would not
+ * do: it appears in logs and addresses, from which a stranger could forge a successor.
  */
 function linkHashOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh replaced link 1'))

@@ -15,13 +15,17 @@
  * | `setAsideLinks` | a storage whose edits must not be sent   | saves its edits, and deletes it  |
  * | neither         | a second copy, or a viewer's storage     | merges a copy, and deletes both  |
  *
- * A link is identified by its `cluster`. A *viewer* has a read-only link.
+ * A link is identified by its `cluster`. A storage's *label* is the cluster that is written in it,
+ * which changes with the link, while the storage's name does not. A *viewer* has a read-only link.
  */
 import type { Invite } from '../api/invite.ts'
 import { isReadOnlySecret } from '../engine/input/read-only.ts'
 import { formerLinks, type LinkChangeOptions } from '../support/link-change.ts'
 
-/** A storage is relabelled at its next start, so its label is nearly always one of the last two. */
+/**
+ * How many left links an entry remembers. A storage is relabelled at its next start, so its label
+ * is nearly always one of the last two.
+ */
 const leftLinksMax = 256
 
 export interface LeftStorage extends Invite {
@@ -82,8 +86,8 @@ export function relabelOptions(group: MovingGroup): LinkChangeOptions {
  * Returns `movingFrom` for a group that leaves its link. Call it only if the link's owner has
  * announced the next link, or the user has confirmed it.
  *
- * A viewer's storage is not kept. She may have gone on reading the old mailbox, and would keep what
- * a removed person has written there.
+ * A viewer's storage does not become the kept storage. She may have gone on reading the old
+ * mailbox, so her storage may have what a removed person has written there.
  */
 export function afterLeaving(group: MovingGroup): readonly LeftStorage[] {
   const { invite, movingFrom } = group

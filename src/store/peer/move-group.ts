@@ -17,7 +17,8 @@ import { readBackup } from '../sync/device/backup-reader.ts'
 import { PublicPeer } from './peer.ts'
 
 /**
- * A merge is repeated after each change of a leader, and many tabs may close one after the other.
+ * A merge begins again whenever another tab becomes the leader, which runs the peer. The limit is
+ * high, because many tabs may close one after the other.
  */
 const mergeAttemptsMax = 16
 

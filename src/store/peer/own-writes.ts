@@ -2,8 +2,8 @@
  * Reports each write of this tab when its call ends, before the caller hears of it. Indexes need
  * that: Ada awaits a put and then searches, and must find her entry.
  *
- * No event of the peer can do it. A client's acknowledged write changes no replica here, and an
- * event from another tab may arrive after the answer. So this wraps `engineLink.call`, through
+ * The peer's events would not do. A client has no replica whose change would emit one, and an event
+ * from another tab may arrive after the call's answer. So this wraps `engineLink.call`, through
  * which every call goes to the peer's engine. A page without indexes loads nothing for it.
  */
 import type { BatchKey } from '../sync/requests/batch.ts'

@@ -49,7 +49,10 @@ const bytesPerMs = 300
  */
 const draining = { bytesMax: 256 * 1024, bytesPerMs: 8, msMax: 120_000 } as const
 const requestsAtOnce = 32
-/** The pauses of a throttled call add up to over a second, since R2 takes one write a second to a key. */
+/**
+ * The pauses between attempts. Those of a throttled call add up to over a second, since Cloudflare
+ * R2 takes only one write a second to a key.
+ */
 const backoffs = {
   broken: { firstMs: 50, longestMs: 1000 },
   throttled: { firstMs: 400, longestMs: 2000 }

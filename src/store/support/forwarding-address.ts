@@ -1,7 +1,11 @@
 /**
- * The value of a forwarding address (`dynamo/core/move-traces.ts`): the JSON of the places to which
- * entries of its id have moved, the latest first. It is only a hint, because anybody who may write
- * the entry may write it. The entries themselves say whether they belong together.
+ * Reads the value of a *forwarding address*. If Ada moves a task to another list, she leaves such
+ * an address at the old place, so that Ben's concurrent edit can follow the task
+ * (`dynamo/core/move-traces.ts`).
+ *
+ * The value is the JSON of the places to which entries of that id have moved, the latest first. It
+ * is only a hint, because anybody who may write the entry may write its address too. The entries
+ * themselves say whether they belong together.
  */
 import { forwardingPlacesMax } from '../../dynamo/core/limits.ts'
 

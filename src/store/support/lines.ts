@@ -16,8 +16,8 @@ export function contentLines(text: string): readonly Line[] {
 }
 
 /**
- * A key or a ticket without comments and white space, so a mail program may have wrapped it. The
- * caller validates the result.
+ * Returns a key or a ticket without comments and white space. So it does no harm if a mail program
+ * has wrapped it. The caller validates the result.
  */
 export function tokenIn(text: string): string {
   return contentLines(text)

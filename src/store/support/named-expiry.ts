@@ -3,8 +3,10 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 
 /**
- * Refuses a put that names no expiry, if the siblings that it replaces have one. Neither guess is
- * safe: lifting it makes a guest's code permanent, and keeping it deletes a confirmed booking.
+ * Refuses a put that names no expiry, if the siblings that it replaces have one. Neither default
+ * would be safe. If the put lifted the expiry, an edit of a guest's door code would make that code
+ * permanent. If it kept the expiry, a reservation that has just been confirmed would still be
+ * deleted.
  */
 export function mustNameExpiry(
   named: number | undefined,

@@ -1,6 +1,8 @@
 /**
  * A gate that keeps a peer offline: while it is closed, the peer connects to no other member, and
- * uses no *mailbox* (its group's log at a relay). Its local data stays usable.
+ * uses no *mailbox* (its group's log at a relay). Its local data stays usable. A group's gate is
+ * open only while the peer's invite link is known to be the newest, because a removed person still
+ * has the older links.
  */
 import type { Live } from './live.ts'
 
@@ -13,8 +15,8 @@ export interface NetworkGate {
    */
   pass(): Promise<void>
   /**
-   * The peer calls this after each step of its protocol. On a phone that wakes, a timer would close
-   * the gate too late.
+   * The peer calls this after each step of its protocol. It closes the gate if the last check of
+   * the link is too old. A timer would do that too late on a phone that wakes from sleep.
    */
   closeIfExpired(): void
 }

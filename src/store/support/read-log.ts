@@ -1,6 +1,7 @@
 /**
- * Records what a peer reads while a function of the app runs. A group's files need that for the
- * option `needed`: its answer says nothing of a list that it has not read, or could not decrypt.
+ * Records what a peer reads while a function of the app runs. A group's files need that for their
+ * option `needed`, the app's function that lists the files which are still in use. Its answer says
+ * nothing of a list that it has not read, or could not decrypt.
  */
 
 /** What a peer has read since the log was opened. */
@@ -9,7 +10,10 @@ export interface ReadLog {
   readonly keys: Uint8Array[]
   /** The lists of `range`, which a collection's `entries` calls too. */
   readonly lists: Uint8Array[]
-  /** The losing values of the entries that were read, which may refer to files too. */
+  /**
+   * The values that have lost a conflict in the entries that were read. They may refer to files
+   * too.
+   */
   readonly losers: unknown[]
   /** True if an `encrypted` entry could not be read, such as for a missing key. */
   hasUnreadable: boolean

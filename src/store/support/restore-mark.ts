@@ -8,8 +8,9 @@ import { restoresToldMax, retainedWriteMsMin } from '../../dynamo/core/limits.ts
 
 export const restoredKey = '@restored'
 /**
- * A restore by 0.5.0 has stored only `restoredKey`. So `detailsKey` may be of another restore, and
- * counts only while both keys name the same time.
+ * The key of the whole record. `restoredKey` has only its time, and is all that a restore by
+ * release 0.5.0 has stored. So `detailsKey` may be of another restore, and counts only while both
+ * keys name the same time.
  */
 const detailsKey = '@restored-from'
 
@@ -26,7 +27,8 @@ export interface RestoreRecord {
   /**
    * The time spans whose writes the recent restores have lost, as a flat list: backup time, restore
    * time, backup time, and so on. It ends with the last backup's time, whose span ends at `atMs`. A
-   * device lists its writes of those spans that it may no longer read.
+   * device needs them for the keys that it may no longer read. It cannot check its writes there, so
+   * it takes those within a span for lost.
    */
   readonly lostSpansMs?: readonly number[]
   /** The last restore that may have undone changes of teams. */

@@ -19,8 +19,8 @@ import type { Rendered } from '../../api/rendered.ts'
 import { renderedSubject } from './rendered-subject.ts'
 
 /**
- * How often a live value asks again after an error. A lost storage reopens, and the next ticket may
- * have the grant.
+ * How often a live value asks again after an error. Errors can pass: a lost storage reopens, and
+ * the next ticket may have a grant that was missing.
  */
 const retryMs = 1000
 const changedListsMax = 1024
@@ -57,7 +57,10 @@ export class Mirrors {
     if (isOlder && !this.#subjectsOfRendered.has(rendered)) outdatedRows.add(rendered)
   }
 
-  /** All live values that begin with these rows share one subject, and so one mirror. */
+  /**
+   * Returns a subject that first shows these server-rendered rows. All live values that begin with
+   * the same rows share that subject, and so one mirror.
+   */
   withRendered(plain: Subject, rendered: Rendered, isDataType: boolean): Subject {
     const subject =
       this.#subjectsOfRendered.get(rendered) ??

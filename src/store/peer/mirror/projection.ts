@@ -159,8 +159,9 @@ export class Projection<Row, Fault> implements MirrorReader {
     this.#moveEndCursor()
     const slice = new TimeSlice(clock)
     if (this.#decodeDirty(slice) && this.#decodeNewItems(slice)) {
-      // While the mirror grows, its rows must not count as whole, or an app that sums them would
-      // show a wrong total.
+      // While the mirror is still loading the rest of this reader's range, the rows are reported as
+      // a local copy (`'kept'`) and as not whole. Otherwise an app that sums them would show a
+      // wrong total.
       this.#state =
         mirror.state && this.isGrowing
           ? { ...mirror.state, from: 'kept', isWhole: false }

@@ -51,7 +51,7 @@ function contentsOf(
     values: siblings.flatMap(({ value }) => (value === undefined ? [] : [value])),
     texts: siblings.filter(({ value }) => value !== undefined).map(({ text }) => text),
     siblings,
-    // A context is sealed only when somebody asks for it.
+    // This is a getter, so that a context's token is made only when somebody asks for it.
     get context() {
       return viewItem.context
     }

@@ -37,7 +37,7 @@ import { noContext } from './edits.ts'
 import type { FirstRows, Subject } from './subjects.ts'
 import type { ReceivedItem, ReceivedPatch } from './view-item.ts'
 
-/** Rows that are older than this when they reach a peer have been in a cache. */
+/** Rendered rows that are older than this when they reach a peer are from a cached page. */
 const freshMs = 60_000
 /** So many entries are read at a time, to find out whether an owner lags. */
 const readsAtOnce = 32
@@ -47,7 +47,10 @@ const noMark = -1
 const renderedSiblings = new WeakSet<SiblingInfo>()
 const mergedRows = new WeakSet<Rendered>()
 
-/** True until a peer has merged these rows with its copy. After that they would be a step back. */
+/**
+ * True while these rows may be shown by themselves. That ends once a peer has merged them with its
+ * copy, because the user may then have seen newer values.
+ */
 export function isShownAlone(rendered: Rendered): boolean {
   return !mergedRows.has(rendered) && !outdatedRows.has(rendered)
 }
@@ -95,7 +98,10 @@ class Hydration implements FirstRows {
   readonly #renderedWrites: ReadonlyMap<string, readonly RenderedWrite[]>
   /** The device's items within the span, by name. Those beyond it go to the mirror as they are. */
   readonly #deviceItems = new Map<string, ReceivedItem>()
-  /** Requests that were shown while they were unsent. They stay, whatever time they get. */
+  /**
+   * The request ids of this device's writes that were shown while they were unsent. Such a write
+   * never counts as stale, even if its time is before the server's read.
+   */
   readonly #unsentRequests = new Set<string>()
   /** True once the rendered rows have given way. The patches then pass through unchanged. */
   #hasGivenWay = false
@@ -188,7 +194,8 @@ class Hydration implements FirstRows {
         }
       }
     } catch (error) {
-      // The live value tries again, and must not show what the user may no longer read.
+      // After an error the live value begins a new watch. The rendered rows give way now, so that
+      // it does not show them again: the user may no longer be allowed to read them.
       if (!signal.aborted) this.#markMerged(true)
       throw error
     }

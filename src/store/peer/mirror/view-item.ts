@@ -60,7 +60,10 @@ export function isSameVersion(a: ReceivedItem, b: ReceivedItem): boolean {
   )
 }
 
-/** A value that has expired keeps its dot, and shows as a delete. */
+/**
+ * Compares two lists of writes by their ids, and by whether each is a delete. The ids alone would
+ * not do: a value that has expired keeps its dot, and shows as a delete.
+ */
 function areSameWrites<Write extends { readonly value: Uint8Array | undefined }>(
   a: readonly Write[],
   b: readonly Write[],
@@ -126,7 +129,10 @@ class PatchDecoder {
     return peerId === undefined ? undefined : { peerId }
   }
 
-  /** Makes the token that a caller passes to a write of this item, authenticated by the seal. */
+  /**
+   * Makes the token that a caller passes to a write of this item. The *seal* is the key that
+   * authenticates such tokens.
+   */
   contextOf(name: string, record: WholeRecord): Context {
     const { seal, isEarly } = this.#reader
     const serversMs = this.#engineLink.clock.wallMs() - this.#engineLink.clockLeadMs

@@ -8,8 +8,8 @@ import type { Peer } from '../../api/peer.ts'
 import { runOf } from '../service/direct-link.ts'
 
 /**
- * Until this peer stops, it refuses each device with such a ticket, which then fetches a new one.
- * Its hello tells each device of the restore.
+ * Makes this server refuse each device with such a ticket, until the server stops. The device then
+ * fetches a new ticket. The server also tells each device of the restore, in its handshake.
  */
 export async function endEarlierTickets(peer: Peer): Promise<void> {
   const { atMs, backupAtMs, lostSpansMs = [backupAtMs] } = await lastRestore(peer)

@@ -99,7 +99,8 @@ async function fetchCopy(
 ): Promise<MessageOf<'fetched'> | undefined> {
   if (!ringPeer.isReachable(from)) return undefined
   const request = (id: number): MessageOf<'fetch'> => fetchOf(id, key)
-  // The outer limit is for a peer that stops meanwhile: it takes no further step.
+  // The RPC has its own timeout, which never fires if this peer stops meanwhile. So there is a
+  // longer one around it.
   const reply = await within<MessageOf<'fetched'> | string>(clock, 2 * replyMs, done =>
     driver.step(() => spawn(ringPeer.rpc.call(from, request, 'fetched', replyMs), done))
   )

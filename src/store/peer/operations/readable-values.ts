@@ -68,7 +68,10 @@ function entryOf(
   })
 }
 
-/** The type of any node. A loser that could not be shown as JSON again is no conflict. */
+/**
+ * A data type that reads any node. A *loser* is a concurrent value that the merge does not show.
+ * One that cannot be encoded as JSON is left out of the conflicts.
+ */
 const anyType: DataType<Json> = {
   needsDots: false,
   read: valueIn,
@@ -135,8 +138,9 @@ function refuseRoundedNumber(_name: string, value: unknown): unknown {
 }
 
 /**
- * The head of a sealed value is the version 1, the length of the key id, and the id. A nonce and a
- * tag of 40 bytes follow at least.
+ * Returns the id of the encryption key, if the bytes are an encrypted value. Such a value begins
+ * with the version 1, the length of the key id, and the id. At least 40 bytes follow, for the nonce
+ * and the tag.
  */
 function keyIdOf(bytes: Uint8Array): string | undefined {
   const end = 2 + (bytes[1] ?? 0)

@@ -1,5 +1,6 @@
 /**
- * An upper bound on the time since this replica last had all writes of a majority.
+ * An upper bound on the time since this replica last had all writes of a majority. A server that is
+ * cut off from the majority serves its clients only up to a certain age (`island-mode.ts`).
  *
  * The age grows by the monotonic clock, and by each forward jump of the wall clock, which may be a
  * suspension or the time between two runs. So setting the clock back gains nothing. A run that starts

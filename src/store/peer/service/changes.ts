@@ -52,7 +52,8 @@ function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
     values,
     texts,
     siblings,
-    // Sealing takes longer than all the rest, and most readers of a feed never write.
+    // The context is made only on demand. That takes longer than all the rest, and most readers of
+    // a feed never write.
     get context() {
       return result.context
     }

@@ -62,8 +62,9 @@ export async function clearLists(
       do {
         const page = await read(list, next, pageItems)
         peer.run.calls.advanced()
-        // A clear takes many commits, so its deduplication mark (`../tabs/README.md`) can only say
-        // that it has begun.
+        // Other writes record their call in their one commit, so that a repetition is recognised
+        // (`../tabs/README.md`). A clear takes many commits, so its record can only say that it has
+        // begun.
         if (call !== undefined && deduplication.own(call) === undefined)
           await deduplication.begin(call)
         if (beforeDeletes !== undefined) {

@@ -1,4 +1,6 @@
 /**
+ * Sends the writes that closed tabs have left, where each tab has a peer and a database of its own.
+ *
  * A tab's offline writes wait in its database. If the tab closes and no other tab reuses the
  * database, the next connected tab hands them off. It runs a second peer on that database, which
  * owns nothing and stops once the owners have all writes.

@@ -34,7 +34,8 @@ export function followGroup(peer: Lifecycle, listener: (state: GroupState) => vo
     reportedJson = JSON.stringify(state)
     listener(state)
   }
-  // The sync state tells of a write before its call resolves, so no new edit passes for shared.
+  // The sync state turns to `'saving'` before a write's call resolves. Following it keeps
+  // `isShared` from staying true while a new edit is only on this device.
   const unsubscribe = peer.sync.live({}).subscribe(state => {
     isSaving = state === 'saving'
     check()

@@ -21,7 +21,10 @@ export function heldCall(
   }
 }
 
-/** A generator would begin the stream some microtasks late, behind the calls that resize it. */
+/**
+ * Delays a stream, such as a watch. This is no async generator, because that would open the stream
+ * some microtasks late. A later call that resizes the watch would then run before the watch exists.
+ */
 function heldStream(
   restarted: Promise<unknown>,
   open: () => AsyncIterable<unknown>

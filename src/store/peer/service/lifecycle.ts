@@ -93,7 +93,10 @@ export class Lifecycle {
   readonly sync: SyncStates = new SyncStates(this)
   readonly persistence = new Persistence(() => this.run)
   readonly stopReason = new StopReason()
-  /** The tabs that keep unsent work outside the outbox, such as files. A sign-out asks them. */
+  /**
+   * The tabs that keep unsent work outside the outbox, such as files. A sign-out asks them how much
+   * of it would be lost.
+   */
   readonly tabsWithParts = new Set<AskParts>()
   /** The peer's id at its start. A later run may have another. */
   readonly firstId: string
@@ -430,7 +433,10 @@ export class Lifecycle {
     return false
   }
 
-  /** Writes that have gone with the storage must not look as if they were on the server. */
+  /**
+   * Marks the unsent writes that were lost with the storage as failed. They have left the outbox,
+   * so their sync state would otherwise say that they are on the server.
+   */
   #reportLostWrites(oldRun: Run, oldOutbox: Outbox, next: Started): void {
     for (const { key } of oldOutbox.entries.undelivered())
       if (next.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })

@@ -53,7 +53,8 @@ export class MailboxStart {
       this.#mailboxes ??= memberCode?.startMailboxes?.(run, this.#handover)
     const mailboxes = this.#mailboxes
     if (mailboxes === undefined) return { run, mailboxes }
-    // A run's `seal` wraps the causal contexts that callers get. The mailboxes bring their own.
+    // A run's `seal` is the key that authenticates the contexts which callers get. That of the
+    // mailboxes also accepts the contexts that the page has made on a first visit.
     return { run: { ...run, seal: mailboxes.seal }, mailboxes }
   }
 

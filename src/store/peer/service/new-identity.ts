@@ -32,7 +32,9 @@ export async function resolveDuplicate(peer: DuplicatedPeer): Promise<void> {
   if (!protocol.isFullReplica || options.durable || tickets !== undefined || !isFirst)
     return warn(run)
   try {
-    // A tab that has lost the lead is displaced too, by its successor. The database fences its write.
+    // A tab that has lost the lead also looks like a duplicate, of the tab that now runs the peer.
+    // It must not change the identity. The database refuses its writes, so it gets no further than
+    // this one.
     await storage.write(withShare([formerIdsRow([...peer.formerIds, protocol.peerId])]))
   } catch (error) {
     return isStoreError(error) && error.code === 'ERR_QUOTA' ? warn(run) : driver.checkGone(error)

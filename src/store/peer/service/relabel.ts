@@ -120,8 +120,9 @@ async function contactRows(storage: Storage): Promise<readonly StorageOperation[
 }
 
 /**
- * Adds the old link's seal to the former seals. Only a browser's peer has the row of the last run
- * that holds it, and only a page outlasts a move.
+ * Adds the old link's seal to the former seals. The seal is read from the row of the last run,
+ * which only a browser's peer has. That is enough, because only an open page keeps contexts through
+ * a move.
  */
 async function sealRows(storage: Storage): Promise<readonly StorageOperation[]> {
   const lastRun = (await jsonAt(storage, lastRunKey)) as { readonly seal: StoredSeal } | undefined

@@ -82,8 +82,8 @@ export function serviceOf(peer: Lifecycle) {
     return peer.run
   }
   /**
-   * A request from a tab comes without its signal, and with that tab's default timeout. The timeout
-   * of this peer counts.
+   * Completes a request from another tab, which comes without its signal, and with that tab's
+   * default timeout. Unless the caller has set `timeoutMs`, this peer's default counts instead.
    */
   const localRequest = (request: Request, { signal }: Caller): Request => {
     const { timeoutMs } = request.named.includes('timeoutMs') ? request : peer.run.options
@@ -152,6 +152,7 @@ export function serviceOf(peer: Lifecycle) {
       return watches.range(range, id, signal)
     },
     resizeWatch: (_caller: Caller, id: string, limit: number) => watches.resize(id, limit),
+    /** Sets a barrier: the watch sends `mark` back once it shows all writes answered so far. */
     markWatch: (_caller: Caller, id: string, mark: number) => watches.mark(id, mark),
     /** What this device has of keys, deletes included. It asks no owner. */
     localRecords: (_caller: Caller, keys: readonly Uint8Array[]) =>

@@ -493,8 +493,8 @@ async function relabelIfKept(
 }
 
 /**
- * A peer with a `gate` must stay offline until its invite link is confirmed, so it starts with its
- * network cut. The lifecycle connects it once the gate is open.
+ * A peer with a `gate` must stay offline until it knows that its invite link is still the group's
+ * newest, so it starts with its network cut. The lifecycle connects it once the gate is open.
  */
 function cutIfGated({ options, network }: Pick<Run, 'options' | 'network'>): void {
   if (options.gate !== undefined) network.cut(true)
@@ -540,7 +540,10 @@ function renewTickets(
   })
 }
 
-/** Under an authority, the key that seals contexts comes with the ticket. */
+/**
+ * Returns the run's *seal*, the key that authenticates the contexts which callers get. In a cluster
+ * with tickets, that key comes with the ticket.
+ */
 function sealOfRun(
   cluster: string,
   issuers: readonly Identity[],

@@ -96,7 +96,8 @@ class UpdateSender {
 
   readonly wake = (): void => {
     this.#isDue = true
-    // A tab that is gone fails the call's other question too.
+    // A failure only ends the sending. If the tab is gone, the long poll in `serveVisit` fails too,
+    // and that ends the call.
     if (!this.#isSending) this.#send().catch(() => this.end())
   }
 

@@ -60,7 +60,10 @@ export function carrier(tab: Tab): EngineLink['call'] {
   }
 }
 
-/** A stream cannot be rewound, so one that has begun fails at a takeover. */
+/**
+ * Forwards a call that needs no special handling. A stream, such as an export, cannot be rewound.
+ * So one that has begun fails if another tab becomes the leader.
+ */
 function forwardPlainCall(
   tab: Tab,
   name: CallName,
@@ -231,12 +234,13 @@ function writes(tab: Tab): SpecialCalls {
   const updates = new CarriedUpdates(tab)
   const numbers = new WriteNumbers(tab.id)
   let count = Number.parseInt(toHex(tab.platform.random.bytes(4)), 16)
-  /** The tab makes the id, so that it outlives the leader. */
+  /** The calling tab makes a write's request id, so that the next leader gets the same one. */
   const requestIdOf = ({ requestId }: CheckedRequestOptions): RequestId =>
     requestId ?? numberedRequest(tab.stateCopy.replicaId, (count = (count + 1) >>> 0))
   const recordFailure = (scope: CheckedScope): void => {
     const recording = tab.calls.run('writeFailed', [scope])
-    // If the tab stops before a leader has recorded the failure, the state stays.
+    // This tab shows `'refused'` until a leader has recorded the failure. If the tab stops before
+    // that, the state stays.
     tab.unawaited(recording.then(tab.sync.hold('refused', scopesOf(scope))))
   }
   /**
@@ -323,8 +327,8 @@ function writes(tab: Tab): SpecialCalls {
       return trackSyncState({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
     },
     clear: ({ back }, lists, request, showsPages) => {
-      // A clear is a write, so it must not be repeated hours later. It has no request id of its
-      // own.
+      // A clear has no request id of its own. The `''` below marks it as a write all the same, so
+      // that a tab which wakes hours later does not repeat it.
       const clearing = numbers.during(request, false, (asked, beforeResending) =>
         tab.calls.run('clear', [lists, asked, showsPages], {
           ...waitOf(request),

@@ -1,7 +1,7 @@
 /**
  * The messages between tabs. They come from this origin, which can read the database anyway, so
- * they are trusted. None has the cluster's secret. Some have a ticket or the key that seals
- * contexts, as the database has.
+ * they are trusted. None has the cluster's secret. Some have a ticket, or the key that
+ * authenticates contexts, but the database has those too.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { Channel, Origin } from '../../../dynamo/ports/origin.ts'
@@ -71,9 +71,9 @@ interface Numbered {
 }
 
 /**
- * The channel of one session. Chromium drops the messages for a page that stands in a debugger. So
- * the messages are numbered, and a gap counts as a `close`: the follower then connects again, and
- * repeats its open calls.
+ * The channel of one session. Chromium drops the messages for a page that is paused in a debugger.
+ * So the messages are numbered, and a gap counts as a `close`: the follower then connects again,
+ * and repeats its open calls.
  */
 export function openSessionChannel<Out, In>(
   origin: Origin,

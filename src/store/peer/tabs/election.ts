@@ -51,6 +51,7 @@ export interface Candidate {
   readonly clock: Clock
   readonly random: Random
   /**
+   * A *fingerprint* is a hash of the options on which tabs must agree, with one for each secret.
    * Tabs share a peer only if they have a fingerprint in common. A new invite link changes both
    * fields.
    */
@@ -304,7 +305,8 @@ export class Election {
     const ifHeld = this.#silentTicks > 2 * silentTicksMax ? 'steal' : 'give up'
     const steal = async (isGranted: boolean): Promise<void> => {
       if (!isGranted || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
-      // The clock of a tab that has withdrawn may stand still, and it would keep this lock.
+      // A tab that has withdrawn may be frozen, so that its timers stand still. It would then never
+      // release the second lock.
       if (this.#channel === undefined) return
       this.#requestLock('steal')
       await within(clock, 2 * tickMs, done => (this.#releaseStealLock = done))
@@ -392,8 +394,8 @@ export class Election {
    * Another tab has fenced this one. This tab ends its term, keeps its lock, and follows the other.
    */
   #standBy(): void {
-    // The lease ends first, so that the peer does not say goodbye in the name of the one that runs
-    // now.
+    // `#lease` is aborted first, which keeps this tab's peer from saying goodbye to the cluster.
+    // The other tab now runs the peer under the same id.
     this.#lease?.abort()
     this.#endTerm()
     this.#isStandingBy = true

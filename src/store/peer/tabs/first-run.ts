@@ -1,6 +1,7 @@
 /**
- * Makes up the startup cache (`last-run.ts`) for a page's first visit, which has no database to
- * read it from. It describes a peer that knows only itself.
+ * Makes up the *startup cache* for a page's first visit. That cache is the peer's last state, from
+ * which a page answers until its peer runs (`last-run.ts`). A first visit has no database to read
+ * it from, so this one describes a peer that knows only itself.
  */
 import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
 import type { PeerStatus } from '../../api/status.ts'

@@ -5,8 +5,9 @@
  * the tab's early reads (`early-reads.ts`), and edits wait among the tab's open calls, as on any
  * other visit.
  *
- * No row goes back when the peer takes over, because the peer stores the listing that is shown
- * before it answers a call or meets a member (`service/mailbox-start.ts`).
+ * No row on the screen disappears or gets an older value when the peer takes over, because the peer
+ * stores the shown segments before it answers a call or meets a member
+ * (`service/mailbox-start.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
@@ -89,7 +90,8 @@ export class FirstVisit {
     }
     const snapshot = await readSnapshot({ clock: page.clock, cipher, isSigned, fetch }, names)
     // `gate.pass` confirms that the invite link is still current. A removed person can still write
-    // to the mailbox of a replaced link, and the peer would store the rows that are shown here.
+    // to the mailbox of a replaced link. Without this check her rows would be shown here, and the
+    // peer would then store them.
     await options.gate?.pass()
     if (snapshot === undefined || signal.aborted) return undefined
     this.#shownNames = names

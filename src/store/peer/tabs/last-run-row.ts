@@ -1,6 +1,7 @@
 /**
- * Encodes the startup cache that `last-run.ts` reads: the peer's state, as it would be without any
- * connection. Only the tab that runs the peer writes it, so this file loads with the engine.
+ * Encodes the *startup cache*, from which the next page answers until its peer runs
+ * (`last-run.ts`). It is one row with the peer's state, as it would be without any connection. Only
+ * the tab that runs the peer writes it, so this file loads with the engine.
  */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { utf8 } from '../../support/text.ts'
@@ -45,7 +46,8 @@ export function lastRunRow(
     metrics: {},
     sync: 'waiting for the network'
   }
-  // The row has only prefixes, so a key under an exact grant is read once the engine has loaded.
+  // The row lists the key prefixes that the ticket may read. It has no place for a grant of exactly
+  // one key, so the next page reads such a key only once the engine has loaded.
   const readable = tickets?.readGrants
     .filter(({ exact }) => !exact)
     .map(({ prefix }) => [...prefix])

@@ -29,7 +29,7 @@ export interface Term {
   readonly isTakeover: boolean
   /** The id of the tab that leads. */
   readonly tabId: string
-  /** See `last-run.ts`. */
+  /** The name under which the startup cache is valid (`last-run.ts`). */
   readonly runName: string
   /** Only on a first visit with a mailbox. */
   readonly handover?: Handover | undefined

@@ -222,8 +222,9 @@ export class OpenCalls {
   }
 
   /**
-   * A frozen tab may wake after hours. By then its call record and its request id may be
-   * forgotten, and a repetition would undo later writes.
+   * True if a write is too old to be sent again. A frozen tab may wake after hours. By then the
+   * leader may have forgotten that it executed the call, and the owners its request id. A
+   * repetition would count as a new write, and undo later ones.
    */
   #isTooOld({ sentMs = Infinity }: OpenCall): boolean {
     return this.#clock.wallMs() - sentMs > tombstoneGraceMsMin
@@ -237,7 +238,10 @@ export class OpenCalls {
     call.progressMs = this.#clock.monotonicMs() + (call.options.commitMs ?? 0)
   }
 
-  /** An attempt that was never answered may have written, whatever a later one says. */
+  /**
+   * Rejects a call. An attempt that was never answered may have written, whatever a later one says,
+   * so the error's outcome is then `indeterminate`.
+   */
   #fail(call: OpenCall, error: unknown, unansweredAttempts: number): void {
     this.#calls.delete(call)
     const requestId =

@@ -105,9 +105,10 @@ export class TabLink implements EngineLink {
   }
 
   /**
-   * The live sync state of a scope. A follower reads its own copy (`tab.sync`). The leader reads
-   * its peer, and is also told of changes by the call `sync`. If a snapshot has shown a state that
-   * the peer has not reported, the leader polls until the two agree.
+   * The live sync state of a *scope*, which here is one key, one list or the whole peer. A follower
+   * reads its own copy (`tab.sync`). The leader reads its peer, and is also told of changes by the
+   * call `sync`. If a snapshot has shown a state that the peer has not reported, the leader polls
+   * until the two agree.
    */
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab
@@ -124,8 +125,9 @@ export class TabLink implements EngineLink {
       let reportedByPeer: SyncState | undefined
       let cancelRecheck: (() => void) | undefined
       const refresh = (): void => set(read())
-      // React draws a snapshot that says 'saving'. The peer may never tell of so short a state, and
-      // then it does not tell of its end either.
+      // React may draw a snapshot that says 'saving'. The peer may never report so short a state,
+      // and then it does not report its end either. Without this timer, the screen would say
+      // 'saving' for good.
       const recheckLater = (state: SyncState): void => {
         if (tab.direct === undefined || state === reportedByPeer || signal.aborted) return
         cancelRecheck ??= this.clock.schedule(recheckMs, () => {

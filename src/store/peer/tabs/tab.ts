@@ -68,7 +68,10 @@ export type LoadFirstVisit = () => Promise<{
 export interface LinkSetup {
   readonly options: CheckedPeerOptions
   readonly load: TabPlatform['load']
-  /** The clusters of the links that the group has left. A leader at one of them is about to follow. */
+  /**
+   * The clusters of the links that the group has left. A leader that still runs one of them is
+   * about to move to the new link too, so this tab waits for it.
+   */
   readonly formerClusters: readonly string[]
 }
 
@@ -144,9 +147,9 @@ export class Tab implements Relinking {
   /** Is set if this tab is about to stop because its group has a new link. */
   #movedReason: StoreError | undefined
   /**
-   * The startup cache (`last-run.ts`) is valid only under this name, a hash of the library's
-   * version and the options. A group's options are left out, because its rows are the same under
-   * each link.
+   * The startup cache is the peer's last state, from which a tab answers while it is early
+   * (`last-run.ts`). It is valid only under this name, a hash of the library's version and the
+   * options. A group's options are left out, because its rows are the same under each link.
    */
   readonly #startupCacheName: string
   readonly #endPlatform: () => void
