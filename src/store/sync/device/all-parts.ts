@@ -1,9 +1,10 @@
 /**
- * Queries the parts of all tabs during one sign-out (`forget.ts`). A *part* is a binding that keeps
- * unsent work outside the outbox, such as files (`../../api/parts.ts`).
+ * Queries the parts of all tabs during one sign-out (`forget.ts`). A *part* is a component that
+ * keeps unsent work outside the outbox, such as the queue of file uploads (`../../api/parts.ts`).
  *
- * Each tab is represented by the function that asks it. A sign-out calls `verify`, then `count`
- * until the work is sent or its time is up, and then `erase`.
+ * Each tab is represented by the function that asks it. A sign-out calls `verify`, which has each
+ * part check that the server still has its recent work. It then calls `count` until the work is
+ * sent or its time is up, and then `erase`.
  */
 import { assert, isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'

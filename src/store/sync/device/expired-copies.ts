@@ -2,9 +2,10 @@
  * Handles the values that a device's backup leaves out, because they have expired by its clock
  * (`hidden-values.ts`). The app gets a warning, since that clock may be wrong.
  *
- * An expired value may have replaced an older one, which an absent member still has and would bring
- * back. So the backup gets a *grave* in its place, which is a record of deleted writes
- * (`predecessors.ts` has the story).
+ * Say that Ada replaces a door code by one that expires, while Ben is away and still has the old
+ * code. If her backup had nothing of that key, his copy would bring the old code back after a
+ * restore. So the backup gets a *grave* in place of the expired value, which is a record that the
+ * earlier writes are deleted (`predecessors.ts`).
  */
 import { position } from '../../../dynamo/core/ring/position.ts'
 import { tombstoneOfPredecessors } from '../../../dynamo/core/versions/predecessors.ts'

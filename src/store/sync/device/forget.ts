@@ -1,8 +1,8 @@
 /**
  * `peer.forget()`: wipes a device's data at a sign-out, and refuses if that would lose unsent work.
- * That work may also be in a *part*, which is a binding with work outside the outbox, such as
- * files. The peers of closed tabs are wiped together with this one. The steps resemble a two-phase
- * commit:
+ * That work may also be in a *part*, which is a component with work outside the outbox, such as the
+ * queue of file uploads. The peers of closed tabs are wiped together with this one. The steps
+ * resemble a two-phase commit:
  *
  * 1. Wait until the outboxes and the parts have delivered their work, and the servers have a
  *    backup of it.
@@ -27,9 +27,10 @@ import { sum, UnsentWork, type CountedPeer } from './unsent-work.ts'
 
 const pollEveryMs = 50
 /**
- * A batch or a clear that advances prolongs the wait, because it may have been queued in its tab
- * behind the calls made before `forget`. It does so only for this long after those calls have
- * ended. Otherwise an app that saves every second would never let the wait end.
+ * The wait for unsent work is prolonged whenever a batch, or the clearing of a list, makes
+ * progress. The app may have called it before `forget`, and it may have been queued in its tab
+ * behind other calls. Such progress counts only for this long after the calls that were under way
+ * at `forget` have ended. Otherwise an app that saves every second would never let the wait end.
  */
 const laterCallsMs = 60_000
 
@@ -164,8 +165,9 @@ interface Waiting {
   /** Waits until the condition holds or the time is over. The parts have just been counted then. */
   readonly until: (condition: () => boolean) => Promise<void>
   /**
-   * True in the second half of the time. Acknowledged work counts as safe unless the servers say
-   * otherwise. If they are silent, leaving still needs some of the time.
+   * True in the second half of the timeout. From then on, the sign-out no longer waits for the
+   * servers to confirm that they still have the acknowledged work, and counts it as safe. The rest
+   * of the time is needed to leave the ring.
    */
   readonly isLate: () => boolean
   /**
@@ -238,8 +240,9 @@ function beginDeliveryCheck(peer: Forgetting, isLate: () => boolean): () => bool
   const { run, outbox, sync } = peer
   const { connectivity } = run
   const isAnswered = outbox.verifyDelivered()
-  // A peer that has just started is disconnected long before its first dial can have failed. One
-  // that expects nobody reaches itself.
+  // A peer that has just started is disconnected long before its first dial can have failed. So to
+  // stay alone, it must also know that it is offline, or expect no other peer, in which case
+  // `isReaching` is true without a connection.
   const staysAlone = (): boolean =>
     connectivity.isDisconnected && (connectivity.isOffline || connectivity.isReaching)
   return () => {
@@ -262,8 +265,8 @@ function erase(storage: Storage): Promise<void> {
  * for the whole replica.
  */
 async function deleteRows(storage: Storage): Promise<void> {
-  // Empties LevelDB's log. A value that reached a table together with its delete would stay in that
-  // file.
+  // This first empties LevelDB's log into its table files. Otherwise a value could reach a table
+  // file together with its delete, and its bytes would stay in that file.
   await storage.reclaim?.(undefined, 1)
   const batch: StorageOperation[] = []
   const remove = (key: Uint8Array): number => batch.push({ type: 'delete', key })

@@ -29,8 +29,8 @@ export async function* replicaBackup(
 }
 
 /**
- * Lists the entries of one row. If a large value is superseded before it is read, the newer copy
- * follows.
+ * Lists the backup's entries for one key. A large value has a row of its own, which a write may
+ * replace before it is read here. The key's newer record is then listed too.
  */
 async function* replicaEntries(
   run: Run,

@@ -1,6 +1,7 @@
 /**
- * One tab's registry of *parts*: bindings that keep unsent work outside the outbox, such as files
- * (`../../api/parts.ts`). It answers the running peer's questions about that work.
+ * One tab's registry of *parts*: components that keep unsent work outside the outbox, such as the
+ * queue of file uploads (`../../api/parts.ts`). It answers the running peer's questions about that
+ * work.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -9,8 +10,9 @@ import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../../api/parts.ts'
 
 /**
- * What the running peer asks a tab. A sign-out asks the first four. `sent` is answered when that
- * work has been sent.
+ * What the running peer asks a tab. A sign-out asks the first four, and `'verify'` has each part
+ * check that the server still has its recent work. The outbox asks `sent` for a write that must
+ * wait for a part, as for a photo's upload. It is answered when that work has been sent.
  */
 export type PartsQuestion =
   | 'verify'

@@ -43,8 +43,8 @@ export class UnsentWork {
   readonly #scope: DeletionScope
   readonly #parts: readonly PartCount[]
   /**
-   * The keys in which parts keep their work. Such a key is not counted itself: forty actions are
-   * one write, which counts as those forty.
+   * The keys in which parts keep their work. Such a key is not counted itself. Forty unsent actions
+   * may be one write of one key, and they count as forty, not as forty-one.
    */
   readonly #keysOfParts: ReadonlySet<string | undefined>
   readonly #ownKeys: number

@@ -7,7 +7,7 @@
  *    span mark does. Their own age says nothing, because a feed never touches an unchanged item.
  * 3. What is watched, beginning with the largest list.
  *
- * The items of an offline list never go.
+ * The items of an *offline list*, one that the app has named in `keepOffline`, are never evicted.
  *
  * A *span mark* is a cache row which says that an interval of a list is complete, and a *cursor* is
  * a position in the list's change feed (`cached-copies.ts`). A *name* is a key as a string.

@@ -1,7 +1,8 @@
 /**
- * Encodes the rows of the offline cache, and tells span marks from copies. `cache-rows.ts` defines
- * those terms and decodes the rows. The two files are apart because a page reads before it has
- * loaded this one.
+ * Encodes the rows of the offline cache, and tells span marks from copies. A *copy* is the last
+ * known record of a key. A *span mark* says that an interval of a list is cached without a gap. A
+ * *cursor* is a position in a list's change feed. `cache-rows.ts` decodes the rows. The two files
+ * are apart because a page reads before it has loaded this one.
  */
 import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -37,8 +38,9 @@ export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
 }
 
 /**
- * The span mark that stands beside a cursor. Its span is empty. A cursor without it does not count:
- * in a storage that 0.1.0 has used, an item of the list may have been evicted behind that cursor.
+ * The key of the span mark that vouches for a list's cursor. Its span is empty. A cursor without
+ * this mark does not count: release 0.1.0 may have evicted an item of the list and left the cursor,
+ * from which the feed would never send that item again.
  */
 export function cursorMarkKey(list: Uint8Array): Uint8Array {
   return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })

@@ -59,7 +59,8 @@ import { boundsOf, endedBefore, withComplete } from './span-sets.ts'
 import { isIn, type Span } from './spans.ts'
 
 /**
- * A use rewrites the row only if it is older than this: the LRU order on disk need not be exact.
+ * A copy's row has the time of its last use. A further use rewrites the row only if that time is
+ * older than this, because the LRU order on disk need not be exact.
  */
 const usedEveryMs = 24 * 3_600_000
 /**
@@ -87,7 +88,9 @@ export class CachedCopies {
   /** The byte limit as it was given. While it is a promise, `#bytesMax` is `Infinity`. */
   readonly #limit: number | Promise<number>
   #bytesMax: number
-  /** The cursors of lists, by name. Each has a span mark beside it. */
+  /**
+   * The cursors of lists, by name. Each counts only together with a span mark (`#restoreCursor`).
+   */
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #index = new CacheIndex(this.#cursors)
   readonly #writes: CacheWrites
@@ -127,8 +130,8 @@ export class CachedCopies {
   }
 
   /**
-   * The bytes that offline lists may take. They are never evicted, so they must leave space in the
-   * storage for writes.
+   * The bytes that the *offline lists*, which the app has named in `keepOffline`, may take. They
+   * are never evicted, so they must leave space in the storage for writes.
    */
   get offlineBytesMax(): number {
     return Math.min(this.#bytesMax, Math.floor((this.#storage.status().bytesMax ?? Infinity) / 2))
@@ -666,8 +669,9 @@ function indexedCopyOf(key: Uint8Array, row: Uint8Array): IndexedCopy | undefine
 }
 
 /**
- * Returns a hash by which to detect changes. Two copies with the same writes differ if only one
- * knows which of them are hidden, so the number of visible siblings is part of it.
+ * Returns a hash by which to detect changes. Two copies may have the same writes, while only one of
+ * them knows that some are superseded, and hides those. So the number of visible siblings is part
+ * of the hash.
  */
 function hashOf(record: WholeRecord): string {
   return `${toMapKey(recordHashBytes(record))}${maximalSiblings(record).length}`

@@ -4,9 +4,10 @@
  * offline later. The replica waits until the cached copy is on the disk, so a crash between the two
  * loses nothing.
  *
- * A server stores for others, and hands data over to free its disk. It would never hear of later
- * deletes either. So it keeps only what its own program has written, has cached, or wants offline.
- * A desktop app with a folder is such a server, and its user expects her own notes on a train.
+ * A server is different. It stores for others, and hands data over to free its disk, which cached
+ * copies would fill again. Nor would those copies hear of later deletes. So a server keeps only
+ * what its own program has written, has cached, or wants offline. A desktop app with a folder is
+ * such a server, and its user expects her own notes on a train.
  */
 import { writerOf } from '../../../dynamo/core/identifiers.ts'
 import { isDeleted, valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'

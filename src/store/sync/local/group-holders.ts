@@ -31,8 +31,9 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * The replica keeps its writes for good, so an absent server need not fill the outbox. Only while
-   * this peer is leaving does another one coordinate them.
+   * True if the outbox must hold a write until a server has it. A write that this peer has
+   * coordinated stays in its replica for good, so it need not fill the outbox while the server is
+   * away. Another peer coordinates its writes only while this one is leaving.
    */
   needsOutbox(coordinator: PeerId | undefined): boolean {
     return coordinator !== this.#peer.self
@@ -63,8 +64,9 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * Any other holder may have deleted its data since it was last seen. So the copies are safe only
-   * once this peer has left, and has handed them to members who stay.
+   * Counts the keys that might be lost with this storage. Any other member may have deleted its
+   * data since it was last seen. So the copies are safe only once this peer has left, and has
+   * handed them to members who stay.
    */
   keysAtRisk(): number {
     const { departure, index, hints, coordinator } = this.#peer
@@ -73,8 +75,8 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * Keeps the copies while this peer leaves. Its user reads only this replica, so nothing may be
-   * missing there if the sign-out is refused.
+   * Keeps the copies while this peer leaves the ring for a sign-out. The sign-out may still be
+   * refused. Its user reads only this replica, so nothing may be missing there then.
    */
   beforeLeaving(): void {
     this.#peer.transfer.keepsCopies = true

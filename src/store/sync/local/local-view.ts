@@ -91,7 +91,10 @@ export class LocalView {
   readonly stored: StoredView
   readonly overlay: Overlay
   readonly pages: ReadPages
-  /** The watches that a key concerns. They outlive this run, and so they set it themselves. */
+  /**
+   * Returns the watches that a key concerns. Watches outlive this run and its view, so they set
+   * this function themselves.
+   */
   watchesOf: (key: Uint8Array) => readonly ViewWatch[] = () => noWatches
   /**
    * These are called whenever more of a watched list may have become current. When the watch of a
@@ -134,8 +137,9 @@ export class LocalView {
   }
 
   /**
-   * Loads the index of the cache. A full replica then deletes the cached copies that it finds: those
-   * of release 0.8.0 and before, and those from a time when this device had no weight.
+   * Loads the index of the cache. A full replica needs no cached copies, so it then deletes any
+   * that it finds: those of release 0.8.0 and before, and those from a time when this device had no
+   * weight.
    */
   async load(): Promise<void> {
     await this.cache.load()
@@ -169,8 +173,9 @@ export class LocalView {
   }
 
   /**
-   * True if the view needs no copy of the key and none of its writes. A lone server can always ask
-   * its replica, which is never stale. Only a watch may be behind it.
+   * True if the view needs no cached copy of the key and none of its writes. That holds at a server
+   * which has the only replica of every key, because that replica is never stale. A watched key is
+   * an exception, since its watch may lag behind the replica.
    */
   isLeftToReplica(key: Uint8Array): boolean {
     return (

@@ -1,7 +1,7 @@
 /**
- * Answers where this peer's writes are, and how many keys would be lost with its storage. It
- * chooses the {@link Holders} for the peer's kind of ring, and adds the cases that all kinds have
- * in common.
+ * Answers where this peer's writes are, and how many keys would be lost with its storage. The
+ * {@link Holders} tell which peers have a write. This file chooses them, for a full replica or for
+ * any other peer, and adds the cases that both have in common.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
@@ -17,7 +17,10 @@ import { RingHolders } from './ring-holders.ts'
 
 type Dependencies = Pick<Run, 'ringPeer' | 'options'>
 
-/** The options decide, because a full replica that is leaving is no longer in the ring. */
+/**
+ * The options decide whether this is a full replica. The ring could not, because a full replica
+ * that is leaving is no longer in it.
+ */
 export function holdersOf({ ringPeer, options }: Dependencies): Holders {
   return ringPeer.member !== undefined && isFullyReplicated(options) && options.weight > 0
     ? new GroupHolders(ringPeer.member)
@@ -41,7 +44,8 @@ export function whereCopiesAre(
 }
 
 /**
- * True while a settling device may hold writes from before it met the cluster, which have no hints.
+ * True while a device that is *settling*, and so waits to become an owner, may hold writes from
+ * before it met the cluster. No hints show that the servers still lack those.
  */
 function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   return (
@@ -50,19 +54,23 @@ function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   )
 }
 
-/** See {@link Holders.mayBeOnlyHere}. */
+/** True for a copy that may be only on this device ({@link Holders.mayBeOnlyHere}). */
 export function mayBeUnsent(run: Dependencies, key: Uint8Array): boolean {
   const isLoneDevice = !run.options.durable && otherMembers(run.ringPeer).length === 0
   return isLoneDevice || holdersOf(run).mayBeOnlyHere(key)
 }
 
-/** See {@link Holders.keysAtRisk}. */
+/**
+ * Counts the keys that might be lost with this storage, except those named in `counted`. The
+ * `doomed` peers are about to be deleted too, so their copies do not count
+ * ({@link Holders.keysAtRisk}).
+ */
 export function unsentKeys(
   run: Dependencies,
   counted: ReadonlySet<string> = new Set(),
   doomed: readonly PeerId[] = []
 ): number {
-  // A viewer can hand her copies to nobody.
+  // A viewer has a read-only link. She can hand her copies to nobody, so none counts as unsent.
   if (run.options.isReadOnly) return 0
   return holdersOf(run).keysAtRisk(counted, doomed)
 }

@@ -1,6 +1,8 @@
 /**
- * The stored form of an entry's own change (`own-changes.ts`), which a rebase needs. It is a
- * separate row, so the write is still sent if this row is lost.
+ * The stored form of an outbox entry's *own change*: the delta that its user has made, without the
+ * edits of others (`own-changes.ts`). If the server rejects the whole value, a *rebase* applies
+ * only that delta to the server's value. It is a separate row, so the write is still sent if this
+ * row is lost.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'

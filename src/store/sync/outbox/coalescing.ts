@@ -29,7 +29,8 @@ export class Coalescing {
     const seen = entries.of(entry.name).filter(other => entry.hasSeen(other))
     for (const other of seen)
       if (!other.endsStep && this.#isStep(entry, write, other)) this.#endStep(other)
-    // The delete of a batch may never be made.
+    // The delete of a batch may never be sent, because one of the batch's puts may be refused. So
+    // it replaces no entry, which would be lost with it.
     if (entry.batch > 0 && entry.value === undefined) return []
     return seen
       .filter(
@@ -41,9 +42,11 @@ export class Coalescing {
   /** True if the servers must validate `earlier` by itself first, as the page did. */
   #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
     if (this.#dependencies.tickets?.isChecked !== true || entry.isDependent) return false
-    // As one write, a delete and an add would be an edit, which the role may lack.
+    // Coalesced, a delete and a new add would look like an edit of the old entry. The user's role
+    // may allow the first two, and no edit.
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
-    // The changes of two schema versions may have different units, and are rebased one by one.
+    // Edits under two schema versions stay apart too. Their changes may have different units, so
+    // after a rejection each is applied to the server's value by itself (`rebasing.ts`).
     const versions = [entry, earlier].flatMap(({ change }) => change?.version ?? [])
     return (isStep === true || new Set(versions).size > 1) && this.#hasCapacityForStep(entry)
   }

@@ -91,9 +91,10 @@ export class DependentWrites {
   }
 
   /**
-   * Whether two dependent writes may be coalesced. A user's "like" must not wait for the video of
-   * the write behind it. And online, a key whose first write were replaced again and again would
-   * starve.
+   * Whether two dependent writes may be coalesced. They may not if the later one has further
+   * dependencies: Ada's "like" must not wait for the video that her next write needs. Nor is a
+   * key's first waiting write replaced while the device is online. If that happened again and
+   * again, the key would never be sent.
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
@@ -110,7 +111,8 @@ export class DependentWrites {
   /** Call when an entry has moved to another stage, or has left the outbox. */
   moved(entry: OutboxEntry): void {
     if (entry.isDependent) this.#passOnScopes(entry)
-    // After a new login, the work that was refused with it goes first again.
+    // A refused write is no longer released. The work before it may have been refused too, as when
+    // a login has expired, and must go first again after the next login.
     if (entry.stage === 'refused') this.#released.delete(entry)
     if (this.#wakeByKey.size > 0) this.#wakeWaiters()
   }

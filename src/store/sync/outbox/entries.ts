@@ -194,7 +194,10 @@ export class Entries implements OwnWrites {
     this.onMove?.(entry)
   }
 
-  /** Gives a waiting entry its rebased form. The entries that are built on it stay so. */
+  /**
+   * Gives a waiting entry its *rebased* form, in which its user's change is applied to the owners'
+   * present value. Later edits that contain the entry still supersede it under its new request id.
+   */
   rewrite(
     entry: OutboxEntry,
     { value, seen, request, expiresAtMs }: Omit<Write, 'key' | 'isUpdate'>
@@ -262,7 +265,10 @@ export class Entries implements OwnWrites {
     return keys
   }
 
-  /** A cached copy is shown at any age, and so is an entry that stands in for one. */
+  /**
+   * A delivered write is shown until it is too old. The exception is an entry whose acknowledgement
+   * has made no cached copy. It stands in for that copy, and so is shown at any age, as a copy is.
+   */
   #isShown(entry: OutboxEntry): boolean {
     if (entry.stage !== 'delivered') return entry.stage !== 'refused'
     return entry.standsInForCachedCopy || !this.#isTooOldToShow(entry)

@@ -82,15 +82,24 @@ export class Waiting {
   echo: Dot | undefined
   /** True if the write had been acknowledged, and a read then showed that the owners lack it. */
   isResend = false
-  /** True if the entry was made in this run, and no later entry has continued its series. */
+  /**
+   * True if the entry was made in this run, and no later entry has continued its *series*, the
+   * successive offline edits that were coalesced into it.
+   */
   isEndOfSeries = false
   /** True until the commit of its batch has ended. If that fails, nothing must have been sent. */
   awaitsCommit = false
-  /** How often `rebasing.ts` has sent the write again since it was last refused. */
+  /**
+   * How often the write was *rebased* since it was last refused: sent again after a rejection,
+   * usually with only its user's change on top of the owners' value (`rebasing.ts`).
+   */
   rebases = 0
   /** The owners' context when the write was last rebased. */
   lastRead: CausalContext = emptyContext
-  /** True if it was rejected, and only removes what the owners have lost. No later edit needs it. */
+  /**
+   * True if the write was rejected, and only removes something that the owners have lost in a
+   * restore. Later edits of the key do not need it, and so are not refused with it.
+   */
   onlyRemovesLost = false
 
   constructor(isAccepted: boolean) {
@@ -188,7 +197,7 @@ export class Receipt implements Dot, Version {
   readBack: WholeRecord | undefined
   /** True if this acknowledges a resend (`Waiting.isResend`), until a read has found the write. */
   isUnreadResend = false
-  /** The echo that the entry had while it waited. It gets it back if it must be sent again. */
+  /** The entry's `Waiting.echo` from before the acknowledgement, in case it must be sent again. */
   earlierEcho: Dot | undefined
 
   constructor({ actor, counter }: Dot, stamp: number, wallTime: number) {

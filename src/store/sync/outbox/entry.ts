@@ -112,7 +112,8 @@ export class OutboxEntry implements Write {
   /** The entry that has taken its place. Whoever waits for this write waits for that one. */
   replacement: OutboxEntry | undefined
 
-  // Only under a model (`recovery.md`, "Under a model").
+  // These three are used only where the servers validate writes by an app's model (`recovery.md`,
+  // "Under a model").
 
   /** What its user has changed in a data type, also in the entries that it has replaced. */
   change: OwnChange | undefined
@@ -279,7 +280,10 @@ export class OutboxEntry implements Write {
     if (latestPerWriter.length > 0) this.#addSuperseded(latestPerWriter.slice(0, namedOthersMax))
   }
 
-  /** The dot that the write had before the owners lost it (`dynamo/core/versions/lost-dots.ts`). */
+  /**
+   * The dot that the write had before the owners lost it, as in a restore from a backup
+   * (`dynamo/core/versions/lost-dots.ts`).
+   */
   get formerDot(): Dot | undefined {
     return formerDotAmong(this.seen.writes, this.request)?.dot
   }
@@ -332,8 +336,9 @@ export class OutboxEntry implements Write {
 
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
-    // A server writes a key, a hundred others overwrite it, and the server reads it again. The
-    // context has forgotten the server by then, and its old value would show as a sibling.
+    // A context has space for only so many writers. Say that a server writes a key, a hundred
+    // others overwrite it, and the server reads it again. The context has forgotten the server by
+    // then, and its old value would show as a sibling. So such an old write counts as superseded.
     if (this.receipt !== undefined && isTooOldFor(record.context, this.receipt.stamp)) return true
     const dot = this.receipt ?? this.echo
     return (
@@ -381,8 +386,9 @@ export class OutboxEntry implements Write {
   ): StoredRecord<Value | Uint8Array> {
     const { request, value, expiresAtMs, seen, receipt } = this
     const readBack = receipt?.readBack
-    // An empty `readBack` stands for a repetition that nobody could read back. Such a write is
-    // shown only where the key would otherwise look absent.
+    // If the owners knew the write already, the key is read to learn what it has now. An empty
+    // `readBack` says that nobody could make that read. The write is then shown only where the key
+    // would otherwise look absent.
     if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0)
       return mergeRecords(record, readBack)
     if (receipt !== undefined && !receipt.mayBeOfOtherAttempt)

@@ -57,16 +57,17 @@ export class FailedWrites {
    */
   postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
     if (!this.#entries.contains(entry) || entry.stage !== 'waiting') return
-    // A rejection that is not final yet is decided within seconds, so the callers go on waiting to
-    // hear it.
+    // A rejection is postponed only while the server may still judge by the user's earlier role.
+    // That is decided within seconds, so the callers go on waiting to hear the result.
     if (outcome?.status === 'rejected') return
     // A missed quorum and an overload say nothing about the write itself.
     const isOwnersAnswer =
       outcome !== undefined && outcome.status !== 'quorum' && outcome.status !== 'overloaded'
     const isReliedOn = this.#isReliedOn(entry)
     if (outcome?.status === 'deferred') this.#reportDeferral(outcome)
-    // While only its own callers rely on a write, they learn of a full or broken server as they
-    // would without an outbox. A `'forbidden'` that is postponed may pass with a new ticket.
+    // If nobody but its waiting callers relies on a write, it is withdrawn. They then learn of a
+    // full or broken server as they would without an outbox. A `'forbidden'` is the exception,
+    // because the write may pass with a new ticket.
     else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
       return this.#withdraw(entry, outcome)
     else if (isOwnersAnswer)
@@ -88,8 +89,8 @@ export class FailedWrites {
   }
 
   /**
-   * Reports a deferral, unless it repeats the last one. Each attempt of each write gets the same
-   * answer, and the app needs it once.
+   * Reports a *deferral*, the answer that no server takes the write yet, unless it repeats the last
+   * one. Each attempt of each write gets the same answer, and the app needs it once.
    */
   #reportDeferral({ reason = new Uint8Array() }: PutOutcome): void {
     const message = `A write waits on this device, because no server takes it yet. ${textOf(reason)}`
@@ -134,7 +135,8 @@ export class FailedWrites {
   refuseDeletesOf({ state, batch, value }: OutboxEntry): void {
     if (state.stage !== 'refused' || value === undefined) return
     for (const each of [...this.#entries.at.waiting.ofBatch(batch).deletes])
-      // A put that the owners have lost is sent again, and its deletes may have left by then.
+      // A delete that has been sent already is not refused. That happens if the owners had
+      // acknowledged the put, then lost it, and now refuse its resend.
       if (!each.mayBeStoredElsewhere)
         this.refused(each, state.reason, {
           ...unsentOutcome(this.#dependencies, each, state.reason),

@@ -307,12 +307,14 @@ export class Outbox implements Overlay, SendingOutbox {
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
-    // The barrier is set now, also offline, so that the write waits for the work before it, and not
-    // for later work.
+    // `holdsBack` notes which work a dependent write must wait for. It is called now, also offline,
+    // so that the write waits for the work before it, and not for later work.
     if (entry.isDependent) this.dependents.holdsBack(entry)
     this.#sender.wake(entry.name, true)
-    // Writing the row is put off only in a stream of calls that do not wait for their rows. A
-    // user's edit beside a backlog is no such stream.
+    // The row is written at once, unless many calls are open and this one does not wait for the
+    // disk. Such a bulk write is usually acknowledged before it needs its rows. The test counts
+    // calls and not writes in flight, so a user's edit is stored at once even while a backlog is
+    // sent.
     if (options.until === 'saved here' || this.#callers.size < streamWritesMin)
       this.#rows.update(entry)
     this.#storeAndShow(entry)
@@ -435,8 +437,8 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * True while an edit of the key waits for its acknowledgement. The view is then as fresh as the
-   * read that it was made to.
+   * True while an update of the key, which was applied to a fresh read, waits for its
+   * acknowledgement. The view is then as fresh as that read.
    */
   isBeingEdited(key: Uint8Array): boolean {
     return this.entries
@@ -526,8 +528,9 @@ export class Outbox implements Overlay, SendingOutbox {
   // Rows.
 
   /**
-   * Call when the entries of these keys go into a backup (`backup-dots.ts`). They change at once,
-   * and the promise resolves when their rows have.
+   * Call when the entries of these keys go into a backup, for which they get dots
+   * (`backup-dots.ts`). The entries change at once, and the promise resolves when their rows are
+   * stored.
    */
   async backedUp(names: readonly string[]): Promise<void> {
     if (this.#stopReason !== undefined) return

@@ -1,8 +1,8 @@
 /**
  * Rebases a write that the app's model has rejected onto the owners' value, and retries it. The
  * server validates everything in the value that is new to it. That may be more than the user's own
- * change: edits of others that a restore has lost, or fields that a `put` has only restated
- * (`recovery.md`, "Rebasing").
+ * change: edits of others that a restore has lost, or fields that a `put` has only *restated*,
+ * which means written again with the same content (`recovery.md`, "Rebasing").
  *
  * Only values of data types (CRDTs) can be rebased. A *store* is such a value, decoded
  * (`../../crdt/dot-store.ts`). `written` is the store of the rejected write, and `theirs` is the
@@ -150,9 +150,11 @@ export class Rebasing {
   }
 
   /**
-   * True if the value contains an earlier edit of this device that the user can still retry. Ben's
-   * tick is refused, and he retries his next step first. A value without that tick would still have
-   * seen its dot, and so remove it. The tick's own retry would then succeed without any effect.
+   * True if the value contains an earlier edit of this device that the user can still retry. The
+   * rebase must then keep that edit. Say that Ben ticks a box and then edits the entry again. Both
+   * writes are refused, and he retries the second one first. If its rebased value lacked the tick,
+   * it would still have seen the tick's dot, which in a CRDT removes the tick. The tick's own retry
+   * would then succeed without any effect.
    */
   #containsUnsent(
     { name, number }: OutboxEntry,
@@ -191,13 +193,15 @@ export class Rebasing {
   /**
    * Moves the removals that must wait into a separate write. Say that Cleo ticks a point, Ben
    * unticks it, and a restore loses both edits. If Ben is back first, there is no tick to remove,
-   * and Cleo's device would bring it back.
+   * and Cleo's device would then bring the tick back for good. So his removal waits for her tick,
+   * and the rest of his change goes now.
    */
   #splitOffRemovals(entry: OutboxEntry, removals: OwnChange['leaves']): void {
     const { change, formerDot, value, request } = entry
     if (change === undefined || value === undefined || removals.size === 0) return
     const rest = this.#steps.maker.withFreshRequestId(entry)
-    // The metadata of its counts must keep the name of the first request.
+    // A value notes which request has added what to its counters, so that a retry counts once.
+    // Those notes must keep the first request's id, although `rest` has a new one.
     rest.value = encodeStore(storeOfWrite(value, request))
     rest.change = { ...change, leaves: removals }
     rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry.key])
@@ -246,8 +250,9 @@ function isSameItem(
 }
 
 /**
- * True if the item was deleted, and its id now has another item: Cara's drinks must not go onto
- * Dan's tab. An item that was put back unchanged is still the same.
+ * True if the item was deleted, and its id now has another item. Say that Cara's bill at table 4
+ * was deleted, and Dan's bill has taken that id. A write with her drinks must not go onto his bill.
+ * An item that was put back unchanged is still the same.
  */
 function isReplaced(change: OwnChange, written: DotStore, theirs: DotStore | undefined): boolean {
   return (

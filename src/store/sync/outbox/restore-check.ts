@@ -233,8 +233,9 @@ export class RestoreCheck {
     const { protocol, random, clock } = this.#dependencies
     const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
-      // A watch shows a lost answer for some seconds more. The page would take it for the answer to
-      // the action that is put back, and remove that action.
+      // The restore may have lost the server's answer to an action, which a watch here still shows
+      // for some seconds. If the action were put back now, the page would take the old answer for
+      // the new one, and remove the action. So this read counts as failed, and is repeated.
       const known = record?.siblings.length === 0 ? await this.#outbox.view?.find(key) : undefined
       if (known !== undefined && known.confirmed.siblings.length > 0) return undefined
       return record && entries.onTop(key, record)
@@ -314,8 +315,9 @@ export class RestoreCheck {
 
 /**
  * Returns true if the time lies in a span that the restore has lost. The spans are pairs of start
- * and end. There is no margin, or it would cover the stored edit of a member who was removed just
- * then.
+ * and end. Unlike `mayHaveLost`, this allows no margin. Say that Ben made an edit just before the
+ * backup, and was then removed from his team. With a margin, that edit would be reported as lost,
+ * although the backup has it.
  */
 function isLostIn({ lostSpansMs: times = [] }: Restore, timeMs: number): boolean {
   return times.some(

@@ -140,8 +140,9 @@ export class RetriedWrites {
       .find(each => each.request === request && each.receipt !== undefined)
     if (entry === undefined || !entry.isIn(record)) return
     this.#steps.entries.setReadBack(entry, record)
-    // The row has no space for the record. So the entry takes over the request ids of the writes
-    // that the first attempt superseded. The ids hide those writes after a reload or a resend.
+    // The entry's stored row has no field for the record. So the entry takes over the request ids
+    // of the writes that the first attempt superseded. The ids hide those writes after a reload or
+    // a resend.
     const own = record.siblings.find(sibling => sibling.request === request)
     if (own !== undefined)
       entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }

@@ -5,8 +5,9 @@
  *
  * So every entry has a *rank*, which is a sequence number that several entries may share. Entries
  * of one rank are sent concurrently, and only after all entries of lower ranks. A write gets a new
- * rank if a call for another list has resolved within the last rank. So the invoice's lines share
- * a rank, and the write that completes it has the next.
+ * rank if the latest rank has a write to another list whose call has resolved, because the app may
+ * have awaited that call. So the invoice's lines share a rank, and the write that completes it has
+ * the next.
  *
  * An *entry* is a write in the outbox. The *pipeline* is the writes that are on their way to a
  * server.

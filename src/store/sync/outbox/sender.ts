@@ -449,8 +449,8 @@ export class Sender {
     // The earlier writes of the pipeline must have left this peer before this one does.
     if (predecessors.length > 0) await Promise.all(predecessors.map(({ left }) => left.promise))
     const outcome = await this.#put(entry, state, wasSent, flight)
-    // A provisional dot says that the owners know the write only as superseded. The entry then
-    // leaves the outbox, which needs a read first.
+    // If the answer has only a placeholder (a *provisional* dot), the owners know the write only as
+    // superseded. The entry then leaves the outbox, which needs a read first.
     const isSuperseded = outcome.dot !== undefined && isProvisional(outcome.dot)
     const hasReadFailed = isSuperseded && (await this.#readBeforeLeaving(entry)) === undefined
     if (this.#isStopped) return 'done'
@@ -517,7 +517,8 @@ export class Sender {
     outcome: PutOutcome | undefined
   ): Promise<AttemptResult> {
     // The refusal came before the entry was on the disk, and its call waits only for the disk. That
-    // call must resolve first, so that its write is kept as refused.
+    // call must resolve first. A refusal now would withdraw the write, whereas afterwards it is
+    // kept for `peer.refused()`.
     if (this.#outbox.callersOptions(entry)?.until === 'saved here') return 'back off'
     // A ticket with the missing grant may arrive during the read below. The entry is then not
     // refused, but stays to be sent.
@@ -552,6 +553,7 @@ export class Sender {
     // The ticket here has the grant, so the owners have probably checked an earlier ticket. They
     // learn of a new one within seconds.
     if (reason === 'forbidden') return failures < forbiddenTriesMax
+    // Just after the user's role has changed, a server may still validate by the earlier role.
     if (reason === 'rejected') return this.#dependencies.tickets?.hasNewLabels === true
     if (reason !== 'list-full' || this.#hasCaller(entry)) return false
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
@@ -686,8 +688,9 @@ export class Sender {
   }
 
   /**
-   * Only a read can show that the owners have lost a write, and the grant for that may have gone
-   * since an answer lacked the write.
+   * True for an entry that is marked to be verified, and whose key this device may still read. Only
+   * a read can show that the owners have lost a write, and the grant to read may have ended since
+   * the entry was marked.
    */
   #needsVerifying(entry: OutboxEntry): boolean {
     return this.#unverified.has(entry) && this.#isGranted('read', entry)

@@ -232,7 +232,7 @@ export class SyncStates {
     return calls
   }
 
-  /** Like {@link failed}, for a batch. One that goes on from the outbox has not failed. */
+  /** Like {@link failed}, for a batch. A batch that the outbox goes on sending has not failed. */
   failedAll(keys: readonly Uint8Array[], error: unknown): void {
     if (!isStoreError(error) || error.code === 'ERR_ABORTED') return
     const { outbox, run } = this.#peer
@@ -278,8 +278,9 @@ export class SyncStates {
   }
 
   /**
-   * Marks the scope as `'refused'` for a few seconds. The mark of a Yjs document stays, because its
-   * edits are no calls of the application, which has had no error for them.
+   * Marks the scope as `'refused'` for a few seconds. For a Yjs document the mark stays until the
+   * next write. The application makes no call for such an edit, so it gets no error, and this state
+   * is all that tells of the failure.
    */
   rejected(scope: CheckedScope): void {
     if (scope.key !== undefined && documentOf(scope.key) !== undefined) this.lost(scope)
@@ -337,7 +338,7 @@ export class SyncStates {
   }
 
   /**
-   * Sends a state without waiting for the next walk. One that takes back `'on the server'` must
+   * Sends a state without waiting for the next walk. A state that takes back `'on the server'` must
    * reach a tab before the answer to its call does, or the user would see an unsent edit marked as
    * safe.
    */

@@ -180,9 +180,10 @@ export class DeduplicationTable {
     try {
       await this.#storage.write([...operations, ...forgotten.map(deletion), ...current.map(rowOf)])
     } catch (error) {
-      // The current records are not tried again. Stored without its write, a record would suppress
-      // the call's repetition. A record that has no write could make a later delete fail on a full
-      // disk.
+      // Only the deletions are tried again, and not the `current` records. If such a record were
+      // stored without its write, it would suppress the call's repetition. And a record that
+      // belongs to no entry would join each later commit, so that on a full disk even a delete
+      // could fail.
       for (const record of forgotten) this.#dirty.add(record)
       throw error
     }

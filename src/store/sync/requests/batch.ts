@@ -46,12 +46,19 @@ import {
 } from './update.ts'
 import type { WriteDependencies, Writes } from './write.ts'
 
-/** One key of a batch. It is read with this wait policy, unless its write has a context. */
+/**
+ * One key of a batch. It is read first, unless its write has a context. `waitPolicy` says when that
+ * read waits for the owners (`edit-basis.ts`).
+ */
 export type BatchKey =
   | {
       readonly key: Uint8Array
       readonly waitPolicy: WaitPolicy
-      /** Only at the source of a move. Its delete leaves traces (`departures.ts`). */
+      /**
+       * Only for the key that an entry is moved away from. Its delete leaves *traces*, by which a
+       * concurrent edit can follow the entry: a marked tombstone, and perhaps a *forwarding
+       * address* under a second key (`departures.ts`).
+       */
       readonly route?: MoveRoute | undefined
     }
   | { readonly key: Uint8Array; readonly context: ContextToken }
@@ -182,7 +189,7 @@ export class Batches {
         const page = keys.slice(from, from + keysPerPage)
         const routes = page.map(batchKey => ('route' in batchKey ? batchKey.route : undefined))
         const traces = routes.map(route => route && tracesOf(run, route))
-        // The lock of its entry stands for that of a forwarding address.
+        // The key of a forwarding address is not locked. The lock of the moved entry covers it.
         const addresses = traces.map(
           (each): BatchKey | undefined =>
             each?.addressKey && { key: each.addressKey, waitPolicy: 'never' }

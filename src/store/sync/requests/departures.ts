@@ -1,6 +1,10 @@
 /**
- * Decides which traces a move leaves at its source (`dynamo/core/move-traces.ts`). That is up to the
- * running peer, because it has the ticket.
+ * Decides which *traces* a move leaves at its source. If Ada moves a job to another list while Ben
+ * edits it, the traces let his edit follow the job (`dynamo/core/move-traces.ts`). There are two: a
+ * tombstone that is marked as that of a move, and a *forwarding address*, which is a second key
+ * that says where the job went.
+ *
+ * The running peer decides, because it has the ticket, whose grants say what the user may write.
  */
 import { keyBytesMax } from '../../../dynamo/core/limits.ts'
 import { addressListOf, moveTombstone } from '../../../dynamo/core/move-traces.ts'
@@ -15,7 +19,7 @@ export interface MoveRoute {
 }
 
 export interface Traces {
-  /** The `expiresAtMs` of the tombstone. With 0, it is that of a plain delete. */
+  /** The `expiresAtMs` of the tombstone, which serves as its mark. 0 makes it a plain delete. */
   readonly tombstone: number
   /** The key of the forwarding address, if the move leaves one. */
   readonly addressKey?: Uint8Array
@@ -37,7 +41,8 @@ export function tracesOf(
   if (!staysWithSameUsers) return { tombstone: moveTombstone.closed }
   const [list, id] = from
   const addressKey = keyOf([addressListOf(list), id])
-  // A move needs no grant for its address. An exact grant, for one, does not cover that.
+  // The ticket may lack a grant for the address, as when it grants exactly the entry's key. The
+  // move is made all the same, and leaves no traces.
   const mayLeaveAddress =
     id !== '' &&
     addressKey.length <= keyBytesMax &&

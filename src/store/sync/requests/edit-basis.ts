@@ -5,9 +5,9 @@
  * is lost by a reload. So a device edits its view at once if that is current, or if it knows that
  * it is offline. Otherwise it asks the owners, for as long as they can be expected to answer.
  *
- * A write holds the lock of its key, so one that waits keeps those behind it off the disk too. If
- * one of those is on the screen already, it *hurries* the edits before it: they stop waiting, and
- * take the view.
+ * A write holds the lock of its key. So while an edit waits for the owners, the later writes of
+ * that key cannot reach the disk either. If such a later write is on the screen already, it
+ * *hurries* the edits before it: they stop waiting, and take the view.
  *
  * A *draft* is a provisional write that is stored in the outbox, but not sent, while its edit waits
  * for the owners. The real write replaces it. If the page ends first, the draft is sent instead
@@ -278,8 +278,9 @@ export class EditBasis {
   }
 
   /**
-   * Call when the call of a draft has ended. If that is because its tab has gone, the draft goes
-   * on, as it would had that tab run the peer.
+   * Call when the call of a draft has ended. If that is because its tab has gone, the draft is sent
+   * in place of the real write. The same would happen if that tab had run the peer. Otherwise the
+   * draft is dropped.
    */
   async endDraft(draft: OutboxEntry, { signal }: CheckedRequestOptions): Promise<void> {
     if (signal?.reason instanceof CallerGone) this.#outbox.drafts.enter(draft)
@@ -294,7 +295,8 @@ export class EditBasis {
   ): Promise<Reading> {
     this.#run.tickets?.mustGrant('read', key)
     const name = toMapKey(key)
-    // An update of a key that the view does not know would fail, so it waits on.
+    // An update of a key that the view does not know would fail. So it goes on waiting for the
+    // owners, even if it is hurried.
     const isGoodEnough = ({ status }: Reading): boolean =>
       status === 'ok' || waitPolicy !== 'always'
     const local = this.isHurried(key, request) ? await this.#readView(key, request) : undefined
@@ -339,7 +341,8 @@ export class EditBasis {
     if (answer !== undefined && (!hasNoValue || waitPolicy === 'always')) return answer
     const reading = await this.#readView(key, request)
     const needsUnknownKey = reading.status !== 'ok' && waitPolicy === 'always'
-    // An owner that is a read quorum by itself can tell that a key is absent, also offline.
+    // If this peer owns the key and is a read quorum by itself, an ordinary read can tell that the
+    // key is absent, also offline.
     return needsUnknownKey && !connectivity.isConnected ? this.#reads.read(key, request) : reading
   }
 

@@ -38,7 +38,10 @@ import { nextAfter } from '../local/spans.ts'
 import { hasValue, itemOf } from '../local/stored-view.ts'
 
 interface AskedRange extends CheckedRange {
-  /** Ends the page with the first reply that is full, so that a broken link costs no more. */
+  /**
+   * Ends the page with the first reply that has reached its limit of bytes. If the connection then
+   * breaks, only that one reply has to be read again.
+   */
   readonly isOneReply?: boolean
 }
 

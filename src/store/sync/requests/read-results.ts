@@ -90,9 +90,13 @@ export function withContext<Result>(
 }
 
 /**
- * What a caller has seen of a record that was read before the peer ran. A value that expires has a
- * creation marker, its *beginning* (`beginning.ts`). If such a value is gone, only that marker is
- * kept of its writes, which tells the peer that a put with this context creates a new value.
+ * What a caller has seen of a record that a page has read straight from the database, before the
+ * peer ran.
+ *
+ * A value that expires has a creation marker among its writes, its *beginning*, which tells a
+ * renewed value from a new one under the same key (`beginning.ts`). If such a value is gone, the
+ * result lists only that marker. The peer then knows that a put with this context creates a new
+ * value.
  */
 export function seenEarly(record: WholeRecord): Seen {
   const { context, writes } = seenOf(record)

@@ -213,8 +213,8 @@ export class Requests {
 
   /**
    * True if the commit of the key's earlier edit must wait until this edit has entered the outbox.
-   * A user makes two edits in one task, and closes the page, which may not live to see a second
-   * commit. So an edit that a tab has shown shares the commit of the edit before it.
+   * Say that a user makes two edits in one task, and closes the page, which may not live to see a
+   * second commit. So an edit that a tab has shown shares the commit of the edit before it.
    */
   #sharesCommit(key: Uint8Array, { shown, waitPolicy }: UpdateCall): boolean {
     return shown?.requestId !== undefined && waitPolicy !== 'drafted' && this.#locks.isLocked(key)
@@ -368,7 +368,8 @@ export class Requests {
   #warnOfQuorumGap({ r, w }: Pick<CheckedRequestOptions, 'r' | 'w'>): void {
     const { replicas, logger } = this.#run.options
     if (this.#hasWarnedOfQuorumGap || r + w > replicas || isFullyReplicated({ replicas })) return
-    // An island has only one replica, and its log has said so.
+    // A server in island mode is cut off from the others, and serves from its one replica. It has
+    // logged a warning of its own.
     if (this.#run.protocol.isOnIsland) return
     this.#hasWarnedOfQuorumGap = true
     logger.warn(

@@ -29,10 +29,11 @@ interface Writers {
 }
 
 /**
- * True if the first attempt with this id may be stored as release 0.1.0 did it. That stored only the
- * first 24 digits, which callers had to keep unique. So a write with those digits is the first
- * attempt, unless the id shows that they are not unique: it ends in a counter, or a peer has chosen
- * them. Then the write is made, since losing one is worse than making it twice.
+ * True if the first attempt with this id may be stored as release 0.1.0 did it. That stored only
+ * the first 24 digits, which callers had to keep unique. So a stored write with those digits is the
+ * first attempt, unless the id shows that they are not unique: the id ends in a counter, or a peer
+ * has chosen it, so that it begins with a member's replica id. In those cases the call counts as
+ * new, since losing a write is worse than making it twice.
  */
 function mayBeUnfolded(id: RequestId, members: Writers): boolean {
   const endsInCounter = id.startsWith('00', 24) && !id.endsWith('00000000')
@@ -57,8 +58,8 @@ export function earlierUpdate(
   members: Writers
 ): EarlierWrite<Uint8Array> | undefined {
   const known = writeOf(record, id) ?? writeOfAnyValue(record, folded(id))
-  // An id that ends in zeros is the stored id of an empty value as it is, so such a write says
-  // nothing of other ids with these first digits.
+  // The checksum of an empty value is all zeros. So a stored id that ends in zeros may be the whole
+  // id of another call, with the same first digits. It is not taken for an attempt of this one.
   const mayBeAnotherWrite =
     !mayBeUnfolded(id, members) || writeOf(record, requestOf(id, undefined)) !== undefined
   return known ?? (mayBeAnotherWrite ? undefined : writeOfAnyValue(record, id))

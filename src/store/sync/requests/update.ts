@@ -103,7 +103,10 @@ export interface ShownEdit {
   /** The values that it was made to. */
   readonly base: readonly (Uint8Array | undefined)[]
   readonly expiresAtMs: number
-  /** The tab link adds it, so that a tab that comes back can repeat the call as a retry. */
+  /**
+   * The calling tab adds it (`tabs/carrier.ts`), so that it can repeat the call as a retry if it
+   * comes back.
+   */
   readonly requestId?: RequestId
 }
 
@@ -208,8 +211,8 @@ export class Updates {
   }
 
   /**
-   * Stores a draft of an edit that is on the screen, while the edit waits for its lock and for the
-   * owners.
+   * Stores a draft of an edit that the calling tab has on its screen already, while the edit waits
+   * for its lock and for the owners.
    */
   draftShown(
     key: Uint8Array,
@@ -367,7 +370,8 @@ export class Updates {
       expiresAtMs: current.expiresAtMs
     }
     const ownWrite = current.superseded.find(write => compareDots(write.dot, dot) === 0)
-    // The caller has not seen a later value: its context covers its own write only.
+    // The current value may be a later one, which the caller has not seen. So the context that it
+    // gets back covers its own write only.
     return this.#writes
       .put(key, seen, current.value, retry, { entered: lock.release })
       .then(written =>
@@ -495,7 +499,8 @@ export class Updates {
 
 /**
  * Returns the values that an edit is applied to, if the servers validate writes. Only then may the
- * write need a rebase.
+ * write need a *rebase*, which after a rejection applies the user's change alone to the owners'
+ * value.
  */
 export function baseOf({ tickets }: Run, siblings: Provenance['base']): Provenance['base'] {
   if (tickets?.isChecked !== true) return undefined

@@ -60,9 +60,10 @@ const plainPut: PutOrigin = {}
 
 /**
  * Returns true if a value that is past its time to live (*overdue*) must still be deleted. Such a
- * value reads as deleted, and mostly needs no delete. There are two exceptions. A cached value
- * comes back if another user has renewed it. And after an erasure, the sweep of expired values
- * would copy the value into the history.
+ * value reads as deleted, and mostly needs no delete. There are two exceptions. One is a forced
+ * delete that has read only a cached copy. Another user may have renewed the value meanwhile, so
+ * that it would come back. The other is an *erasure*, a delete that must leave no trace. The later
+ * sweep of expired values would copy the value into the history.
  */
 function deletesOverdue(
   { record, from }: Reading,
@@ -103,7 +104,8 @@ export class Writes {
   }
 
   /**
-   * A request id: the writer's storage incarnation and a counter that starts at random in each run.
+   * A request id: the replica id of this peer's storage, and a counter that starts at random in
+   * each run.
    */
   nextRequest(): RequestId {
     this.#requestCounter = (this.#requestCounter + 1) >>> 0

@@ -54,7 +54,7 @@ export class FetchedList {
     return this.#completenessRow === 'on the disk' && isGranted
   }
 
-  /** True while the list is whole here, and it is not known yet whether the disk has all of it. */
+  /** True while the cache has the whole list, but has not finished writing it to the disk. */
   get isBeingWritten(): boolean {
     return this.#completenessRow === 'being written'
   }
@@ -80,8 +80,9 @@ export class FetchedList {
   }
 
   /**
-   * Stops fetching. The list stays safe from eviction, because while a peer stops, its last reads
-   * still need space.
+   * Stops fetching. `isFollowed` stays true, so the cache still does not evict the list. That
+   * matters while the peer stops: its last reads still add copies to the cache, and would otherwise
+   * push this list out.
    */
   stop(): void {
     this.#following?.abort()
@@ -101,7 +102,10 @@ export class FetchedList {
     events.emit('error', { code: 'ERR_QUOTA', message, outcome: 'none' })
   }
 
-  /** Looks at what the disk has. True if it has lost some of the list, which is fetched again. */
+  /**
+   * Checks what the disk has of the list. Returns true if the disk has lost some items, and the
+   * list is now fetched again. After `refetchesMax` such losses in a row, it is given up instead.
+   */
   review(): boolean {
     if (!this.isFollowed || !this.#isWhole) this.#completenessRow = 'nowhere'
     else if (this.#completenessRow === 'nowhere') void this.#awaitCompletenessRow()

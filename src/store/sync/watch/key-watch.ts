@@ -32,7 +32,7 @@ import type { KeyPatch } from './patches.ts'
 import { including, WatchReads } from './watch-reads.ts'
 import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
 
-/** The pause between two reads: without a lease, with one, and at the least. */
+/** The pause between two reads without a lease, with a lease, and the shortest pause of all. */
 const readEveryMs = { unleased: 1000, leased: 60_000, least: 100 } as const
 
 /** A key that is known to have changed counts as current for this long, while it is read. */
@@ -218,7 +218,7 @@ export class KeyWatch implements ViewWatch {
 
   /**
    * Reads the key, takes a lease, and waits until the next read is due. After a notice, the read
-   * must include the owner that has sent it.
+   * must include the owner that has sent it, because the other owners may not have the change yet.
    */
   async #readAndWait(isNotified: boolean): Promise<void> {
     const { peer, signal } = this.#dependencies

@@ -1,7 +1,8 @@
 /**
  * Keeps a watched list up to date from the change feed of one of its owners. `list-watch.ts` has
- * one follower for each list. `#run` opens a feed, `#applyPage` applies each of its pages, and
- * `#fillAll` reads the ranges that live queries still lack.
+ * one `ListFollower` for each list, which has nothing to do with a follower tab. `#run` opens a
+ * feed, `#applyPage` applies each of its pages, and `#fillAll` reads the ranges that live queries
+ * still lack.
  *
  * - A *window* is the result of one live query (`range-window.ts`).
  * - A *span* is an interval of keys. It is *followed* once all its items are here and the feed
@@ -329,7 +330,8 @@ export class ListFollower implements ListSource {
     )
     if (isInReset && session === this.#session)
       await mismatches.readFromQuorum(this.#lastNameOf(page))
-    // A download must not outrun the disk, or its cursor would never get there.
+    // The cache stores a cursor only when it has written all buffered items. If pages kept arriving
+    // faster than the disk takes them, the cursor would never be stored.
     if (page.last !== undefined) await peer.view.cache.written()
     if (session === this.#session) this.#updateStateAfter(session, page, isInReset, endsReset)
   }
@@ -432,8 +434,10 @@ export class ListFollower implements ListSource {
   }
 
   /**
-   * A new item makes the cache doubt that the spans around it are complete. Returns the spans that
-   * a proven page leaves complete, because the feed has skipped no earlier change in them.
+   * A span is *complete* if the cache has all its items. When a new item arrives, the cache usually
+   * stops trusting the span around it, because other new items may have been missed. This returns
+   * the spans that a proven page leaves complete, since the feed has skipped no earlier change in
+   * them.
    */
   #spansKeptComplete(session: FeedSession, page: FeedPage, endsReset: boolean): readonly Span[] {
     if (!this.followsWholeList) return this.watched.followed

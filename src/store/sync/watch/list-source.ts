@@ -17,7 +17,8 @@ export interface ListSource extends WindowFeed {
   /** True while the source would bring a change of this item, and has missed none. */
   isCurrent(name: string): boolean
   /**
-   * Called when a read has brought this item. Returns true if its record counts as the source's.
+   * Called when a read has brought this item. Returns true if the source has made that read to fill
+   * a window, so that the record counts as if the source had brought it.
    */
   isFilledBy(name: string): boolean
   /** Called when the windows or their items have changed. */
@@ -39,7 +40,7 @@ export interface SourceDependencies {
   readonly failed: (error: unknown) => void
   /** Resolves when the windows have all that the disk can give them. */
   readonly loaded: () => Promise<void>
-  /** What some window lacks beyond the followed spans. */
+  /** What some window lacks beyond the *followed* spans, which the source keeps up to date. */
   readonly missingSpan: () => MissingSpan | undefined
   readonly belongsInMemory: (name: string) => boolean
   /**

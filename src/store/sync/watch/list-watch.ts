@@ -224,7 +224,7 @@ export class ListWatch implements ViewWatch {
 
   /**
    * True if changes of this item are applied in memory. While a span is being read, it is not known
-   * yet where it ends, so that holds for every item.
+   * yet where that span ends, so this is true for every item.
    */
   #belongsInMemory(name: string): boolean {
     const { items, loaded } = this.watched

@@ -128,8 +128,8 @@ export class OfflineLists {
     const { view, run } = this.#peer
     const { cache } = view
     const bytesMax = cache.offlineBytesMax
-    // A browser's quota may shrink. Lists are given up only online, so that an offline user keeps
-    // hers.
+    // A browser's quota may shrink. Lists are given up only while the device is online, so that a
+    // user never loses them just when she needs them.
     if (run.connectivity.isConnected) this.#makeFit(bytesMax)
     const lists = [...this.#lists.values()]
     const hasLost = lists.filter(list => list.review()).length > 0
@@ -150,8 +150,8 @@ export class OfflineLists {
   }
 
   /**
-   * Gives up the largest lists until the others fit. Those that are ready come last, so that a new
-   * wish does not cost the user what was there.
+   * Gives up the largest lists until the others fit. Lists that are on the disk already are given
+   * up last, so that asking for a new list does not cost the user one that she has.
    */
   #makeFit(bytesMax: number): void {
     const { cache } = this.#peer.view

@@ -58,7 +58,9 @@ export class RangeWindow {
   readonly span: Span
   limit: number
   /**
-   * The number of the reader's last `markWatch` call. The next patch brings it back (`patches.ts`).
+   * A barrier: the number of the reader's last `markWatch` call. The next patch brings it back, and
+   * the reader then knows that it has all writes that were answered before that call
+   * (`patches.ts`).
    */
   mark = 0
   readonly #peer: WatchedPeer
@@ -106,8 +108,8 @@ export class RangeWindow {
   }
 
   /**
-   * Call before items beyond the limit leave the memory. Those that the reader still has must be
-   * removed there.
+   * Call before items beyond the limit leave the memory. It marks them as dirty while their names
+   * are still known, so that the next patch removes those that the reader has.
    */
   dropBeyondLimit(): void {
     if (this.#visibleSpan !== undefined)

@@ -115,7 +115,8 @@ export class WatchedList {
     } catch (error) {
       if (!isStoreError(error)) throw error
       this.#failedSpans = withSpan(this.#failedSpans, span)
-      // The owners cannot bring the writes that they have not got yet.
+      // The owners will fill the span, but they lack this device's unsent writes. So those are
+      // added here, from the overlay, which has the device's own writes.
       for (const key of view.overlay.keys(this.list))
         if (isIn(span, toMapKey(key))) this.items.refresh(key)
     }
