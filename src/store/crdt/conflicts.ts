@@ -165,6 +165,8 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
 /** What a resolution does to one register. */
 export interface Ending {
   readonly nodeNames: Path
+  /** The losing value that is chosen, as it is stored, if it is of an earlier schema version. */
+  readonly oldChoice?: { readonly path: Path; readonly value: unknown; readonly version: number }
   /** The values of the register, after the edit. */
   valuesAfter(edit: Edit): readonly Dotted[]
 }
@@ -210,7 +212,11 @@ export function endingsOf(
       const { values } = childOf(node, REGISTER_NODE)
       return written ? [...values.filter(each => !replaced.includes(each)), written] : values
     }
-    return [{ nodeNames, valuesAfter }]
+    const old = losers
+      .find(({ value }) => choice !== undefined && isSameJson(value, choice.value))
+      ?.writes.find(write => isStamped(write) && versionOf(write) < store.version)
+    const oldChoice = old && { path, value: parsed(old[JSON_TEXT]), version: versionOf(old) }
+    return [{ nodeNames, valuesAfter, ...(oldChoice && { oldChoice }) }]
   })
 }
 

@@ -169,6 +169,8 @@ export class EntryWrite<Value> {
     if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
       await within(engineLink.clock, 0, done => (edit.onFailure = done))
     if (edit.failure !== undefined) throw edit.failure
+    const { copy = [] } = round
+    if (this.#applied === undefined && unseenIn(siblings, copy).length > 0) this.#putOnCopy(copy)
     return this.#firstWrite(round)
   }
 
@@ -231,21 +233,23 @@ export class EntryWrite<Value> {
     return keptExpiryMs([...inherited, applied.own])
   }
 
+  /**
+   * Makes a put to the device's copy of a record or a map. Ada reads an item, Ben corrects its price,
+   * and she puts it back with a tick. Made to the owners' value, her put would revert his price.
+   */
+  #putOnCopy(copy: Siblings): AppliedChange | undefined {
+    const { edits, edit, format, change } = this.#dependencies
+    if (!change.isPut || format.putsDifference !== true || !hasValue(copy)) return undefined
+    this.#applied = this.#apply(copy, true)
+    edits.show(edit)
+    return this.#applied
+  }
+
   #draftValue(siblings: Siblings): Uint8Array | undefined {
-    const { edits, edit, shown, format, change, sibling, isExpired } = this.#dependencies
+    const { edits, edit, shown, sibling, isExpired } = this.#dependencies
     if (this.#applied !== undefined) return this.#mergeWithUnseen(this.#applied, siblings)
-    // A put states what differs from the device's copy. Computed again from the owners' value, it
-    // would revert what others have changed since.
-    if (
-      change.isPut &&
-      format.putsDifference === true &&
-      hasValue(siblings) &&
-      this.#rounds === 0
-    ) {
-      this.#applied = this.#apply(siblings, true)
-      edits.show(edit)
-      return this.#applied.own.value
-    }
+    const onCopy = this.#rounds === 0 ? this.#putOnCopy(siblings) : undefined
+    if (onCopy !== undefined) return onCopy.own.value
     this.#draftBase = siblings
     const value = this.#runChange(siblings)
     // The entry was on no screen at the call, so `applyLocally` has shown nothing. The draft is

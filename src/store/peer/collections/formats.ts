@@ -24,7 +24,7 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import { withMissedMove } from '../../crdt/arrivals.ts'
 import { areOneEntry } from '../../crdt/common-history.ts'
 import { hasAttempt, writtenBy } from '../../crdt/attempts.ts'
-import { conflictsIn, endingsOf, mayHaveConflicts, type Convert } from '../../crdt/conflicts.ts'
+import { conflictsIn, endingsOf, mayHaveConflicts } from '../../crdt/conflicts.ts'
 import type { EntryUndo } from '../../crdt/deleted-entries.ts'
 import {
   decodeStore,
@@ -42,7 +42,6 @@ import {
   mergeUpgraded,
   mergeWithOriginals,
   noOriginal,
-  originalsIn,
   upgradeOf,
   withOriginal
 } from '../../crdt/originals.ts'
@@ -54,8 +53,8 @@ import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import { issuesOf, schemaError, shownIssues, validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import { withFurtherWriters } from '../../crdt/writers.ts'
-import { valueAt, withValueAt } from '../../support/value-path.ts'
 import type { Sighting } from './strays.ts'
+import { oldLosersOf } from '../../crdt/old-losers.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from '../../support/last-write-wins.ts'
 import { ownBytes, textOf } from '../../support/text.ts'
@@ -217,18 +216,7 @@ export function dataTypeFormat<Value>(
       ? { ...store, version }
       : upgradeOf(of, store, valueOf(store), version)
   }
-  /** A losing value of an earlier version is shown as `upgrade` would have converted it. */
-  const converter =
-    (store: DotStore): Convert =>
-    (path, value, from) => {
-      if (upgrade === undefined || store.version > version) return value
-      const base = originalsIn(store).find(each => each.version === from) ?? store
-      try {
-        return valueAt(upgrade(withValueAt(of.read(base.root), path, value), from), path) ?? value
-      } catch {
-        return value
-      }
-    }
+  const { converter, withOldChoice } = oldLosersOf(of, version, upgrade)
   const conflictsOf = (stored: DotStore, siblings: Siblings): Conflicts<Value> | undefined => {
     if (!mayHaveConflicts(stored.root)) return undefined
     const store = upgraded(stored) ?? stored
@@ -317,10 +305,10 @@ export function dataTypeFormat<Value>(
       }),
     write: (siblings, given, writer, isKept = false) => {
       let current = merged(siblings)
-      const value = fitting(given, current)
       const { resolution } = writer
       const latest = resolution && upgraded(current)
       const endings = latest ? endingsOf(of, latest, resolution, converter(latest)) : []
+      const value = fitting(latest ? withOldChoice(latest, endings, given) : given, current)
       const unchanged =
         writer.isPut || endings.length > 0
           ? undefined

@@ -240,6 +240,14 @@ export class EditBasis {
     }
   }
 
+  /** The copy that a device has of a key, unless that is as good as the owners' answer. */
+  async staleCopy(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
+    const isRead = this.#outbox.takes(key, request) && !this.#isFresh(key, request)
+    if (!isRead || request.named.includes('r')) return undefined
+    // The read of the owners meets the same fault, and reports it.
+    return this.#readView(key, request).catch(() => undefined)
+  }
+
   /** What the view has, if the write goes through the outbox and `read` is slow. */
   async localIfSlow(
     key: Uint8Array,

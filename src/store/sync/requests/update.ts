@@ -66,6 +66,8 @@ export interface UpdateRound {
   readonly plan: WritePlan
   /** True if the siblings are from a cached copy. */
   readonly isKept?: boolean
+  /** For a put: what the device had, before the owners answered with `siblings`. */
+  readonly copy?: readonly SiblingInfo[]
   /** True at the source of a move that will leave a forwarding address. */
   readonly leavesAddress?: boolean
   /**
@@ -160,6 +162,8 @@ export class Updates {
     // An edit that is on the screen already must not wait for the read to learn of a missing grant.
     const isOnScreen = ['if-known', 'drafted'].includes(update.waitPolicy)
     if (isOnScreen) this.#run.tickets?.mustGrant('write', key)
+    // The copy is asked for first, because the owners' answer replaces it.
+    const staleCopy = isPut ? this.#basis.staleCopy(key, request) : undefined
     const read = this.#basis.read(key, request, update.waitPolicy)
     const draft = isPut
       ? await this.#basis.draft(key, request, read, local =>
@@ -172,7 +176,10 @@ export class Updates {
       this.#offer(key, read, update, request).catch(() => undefined)
     let isMergedByReaders = false
     const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
-      const write = await update.decide(round)
+      const copy = draft === undefined && staleCopy !== undefined ? await staleCopy : undefined
+      const write = await update.decide(
+        copy?.status === 'ok' ? { ...round, copy: resultOf(this.#run, key, copy).siblings } : round
+      )
       isMergedByReaders = write.isMergedByReaders === true
       return write
     }

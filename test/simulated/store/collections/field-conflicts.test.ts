@@ -14,6 +14,7 @@ import {
   type Peer,
   type ValueOf
 } from '../../../../src/entry/public.ts'
+import { guardedCluster, own } from '../../authority.ts'
 import { inGroup, onRing, type Act } from './three-devices.ts'
 
 const cost = record({
@@ -220,6 +221,20 @@ describe('on a ring', () => {
     expect((await at(cem, peer => costs(peer).get('1'))).value?.title).toBe('Diavola')
   })
 
+  test('a tick by put leaves a rename that has reached only the servers', async () => {
+    const cluster = await guardedCluster(1)
+    const costs = (peer: Peer) => peer.collection('u', { of: cost })
+    const [hers, his] = [await cluster.client(own('u')), await cluster.client(own('u'))]
+    await cluster.ask(his, peer => costs(peer).put('1', pizza))
+    await cluster.ask(hers, peer => costs(peer).get('1'))
+    await cluster.ask(his, peer =>
+      costs(peer).update('1', old => old && { ...old, title: 'Tonno' })
+    )
+    await cluster.ask(hers, peer => costs(peer).put('1', { ...pizza, isPaid: true }))
+    const { value, conflicts } = await cluster.ask(his, peer => costs(peer).get('1'))
+    expect([value, conflicts]).toEqual([{ ...pizza, title: 'Tonno', isPaid: true }, undefined])
+  })
+
   /** Ada and Ben put one entry while they are apart, over a `first` value. */
   async function afterTwoPuts<Value>(of: DataType<Value>, [first, ...values]: readonly Value[]) {
     const devices = await onRing()
@@ -252,6 +267,21 @@ describe('on a ring', () => {
     await at(cem, peer => inCents(peer).update('1', old => old))
     await meet()
     expect(await read()).toEqual([{ price: 300 }, { price: [200] }])
+  })
+
+  test('choosing a value from before an upgrade changes the field that was filled from it', async () => {
+    const values = [1, 2, 3].map(euros => ({ euros }))
+    const { at } = await afterTwoPuts(record({ euros: number() }), values)
+    const { value, conflicts } = await at(cem, async peer => {
+      const costs = peer.collection('costs', {
+        of: record({ euros: number(), cents: number() }),
+        version: 2,
+        upgrade: old => ({ ...old, cents: old.euros * 100 })
+      })
+      await resolveConflicts(costs, '1', (await costs.get('1')).conflicts?.euros, { value: 2 })
+      return costs.get('1')
+    })
+    expect([value, conflicts]).toEqual([{ euros: 2, cents: 200 }, undefined])
   })
 
   test('resolveConflicts refuses what it would have to guess', async () => {

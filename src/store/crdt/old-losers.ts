@@ -1,0 +1,51 @@
+/** What the app's `upgrade` makes of a losing value that was written in an earlier schema version. */
+import type { DataType } from '../api/data-types.ts'
+import { valueAt, withValueAt } from '../support/value-path.ts'
+import type { Convert, Ending } from './conflicts.ts'
+import { isSameJson, type DotStore } from './dot-store.ts'
+import { originalsIn } from './originals.ts'
+
+interface OldLosers<Value> {
+  /** Shows a loser as `upgrade` would have converted it. */
+  readonly converter: (store: DotStore) => Convert
+  /**
+   * `value`, with the fields that `upgrade` would have filled from a chosen loser. Say that 3 euros
+   * have won over 2, and became 300 cents. If Ada now chooses the 2, the cents are 200, unless
+   * somebody has edited them.
+   */
+  readonly withOldChoice: (store: DotStore, endings: readonly Ending[], value: Value) => Value
+}
+
+export function oldLosersOf<Value>(
+  type: DataType<Value>,
+  version: number,
+  upgrade: ((value: Value, version: number) => Value) | undefined
+): OldLosers<Value> {
+  /** What `upgrade` makes of the entry's original after `change`, if it can take that. */
+  const upgraded = (store: DotStore, from: number, change: (old: Value) => Value): unknown => {
+    if (store.version > version) return undefined
+    const original = originalsIn(store).find(each => each.version === from) ?? store
+    try {
+      return upgrade?.(change(type.read(original.root)), from)
+    } catch {
+      return undefined
+    }
+  }
+  return {
+    converter: store => (path, value, from) => {
+      const entry = upgraded(store, from, old => withValueAt(old, path, value))
+      return valueAt(entry, path) ?? value
+    },
+    withOldChoice: (store, [ending], value) => {
+      if (ending?.oldChoice === undefined || type.fieldAt === undefined) return value
+      const { path, value: chosen, version: from } = ending.oldChoice
+      const before = upgraded(store, from, old => old)
+      const after = upgraded(store, from, old => withValueAt(old, path, chosen))
+      const unedited = Object.entries(after ?? {}).filter(
+        ([field]) =>
+          field !== path[0] && isSameJson(valueAt(value, [field]), valueAt(before, [field]))
+      )
+      return { ...value, ...Object.fromEntries(unedited) }
+    }
+  }
+}
