@@ -2,14 +2,18 @@
  * The stored form of an *inbox*, which is a device's queue of actions for the back ends: a JSON
  * list of actions and of stubs.
  *
+ * Two parties write an inbox: the device and the back ends. *Page* here means the device's side,
+ * the app's code in a browser.
+ *
  * When all actions of an inbox are answered and its device does not remove them, a back end
  * replaces each by a *stub*, which has no input. A stub has its id in the field `answered`, so
- * nobody takes it for an action. A page ends its list with a version marker, which a list that
- * 0.3.0 has stored lacks.
+ * nobody takes it for an action. The device ends its list with a version marker, `pageMark`. A back
+ * end's list lacks that marker, and so does a list that 0.3.0 has stored.
  *
  * Three fields of an action matter here (`stored.ts`). `waitsFor` names the device's other work,
  * such as uploads, that must be sent first. `isBlocked` keeps back ends from running the action.
- * `lost` marks an action whose answer a restore has lost.
+ * `lost` marks an action that the device has put back into its inbox, because the servers were
+ * restored from a backup that lacks the action's answer (`app/policy/action-journal.ts`).
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import { actionsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
@@ -33,7 +37,7 @@ export interface InboxValue {
   /** After this time, an action that has no decision may have been done all the same. */
   readonly forgottenAfterMs: number
   /**
-   * When the inbox was written. A sender can make that earlier than its server's clock, but not
+   * When the inbox was written. The device can make that earlier than its server's clock, but not
    * later.
    */
   readonly writtenMs: number
@@ -69,8 +73,9 @@ export function stubsOf(list: List): Uint8Array {
  */
 export function mergedInbox(lists: readonly List[]): List {
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
-  // The actions whose answers a restore has lost come as a value of their own. They go last, to
-  // take the places of their stubs.
+  // After a restore, the device writes its `lost` actions as a further sibling, which has nothing
+  // else. That list goes last. Of two elements with the same id, `inOrder` keeps the later one, so
+  // a lost action replaces its stub.
   const lost = ofPages.filter(isAllLost)
   const others = ofPages.filter(list => !isAllLost(list))
   const merged = inOrder([...(others.length > 0 ? others : lists), ...lost])
@@ -125,7 +130,7 @@ function stubOf({ id, order, name, retries, lost }: StoredAction): unknown {
   return { answered: id, order, name: lost ?? name, ...(retries && { retries }) }
 }
 
-/** `isMarked` is true if the list ends with a page's version marker. */
+/** `isMarked` is true if the list ends with `pageMark`, so the device has written it. */
 function decoded(bytes: Uint8Array): { readonly list: List; readonly isMarked: boolean } {
   const elements = elementsIn(bytes)
   const isMarked = elements.at(-1)?.['page'] === pageMark.page

@@ -50,8 +50,10 @@ const random = {
   }
 }
 /**
- * All commands count as one device. An edit can then drop the actors of earlier commands, so an
- * entry does not grow with each command that edits it.
+ * All commands count as one device. Each edit here is made by a new actor, which an entry with a
+ * counter, a set or a map must list. Only the device that has begun an actor may later fold it into
+ * one summary of its old actors (`store/crdt/retirement.ts`). If each command were a device of its
+ * own, nobody could do that, and an entry would grow with each command that edits it.
  */
 const device = { peerId: 'command line', hasRefused: false }
 
@@ -122,6 +124,8 @@ export class EntryFormat {
     if (before.error !== undefined) throw before.error
     const exists = before.value !== undefined
     if (exists && this.#isSame(before.value, value)) return undefined
+    // `needsDots` is true for a type that tells edits apart by their actors, as a counter, a set
+    // and a map do. A repeated edit could count twice there, so it gets a request name.
     const writer = new Actors(device, random).writer(
       this.#name,
       Date.now(),

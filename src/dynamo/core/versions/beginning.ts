@@ -27,9 +27,12 @@ import { beginningOf, beginningPrefix, isBeginning, type Beginning } from './ove
 import { maximalSiblings, seenOf, type Seen, type StoredRecord } from './record.ts'
 
 /**
- * The dot of the fake entry. No context covers this dot, because no replica has the id 0. A feed
- * leaves out the superseded writes of a sibling that has no conflict, but it sends those with this
- * dot. So the marker reaches the devices.
+ * The dot of the fake entry. An actor is a replica's id (16 hexadecimal digits) and a number (8
+ * digits). This actor has the id 0, which no replica has, so no context covers the dot. Its number,
+ * 2, only tells it from the other reserved dots, such as `unknownDot`.
+ *
+ * A list's change feed leaves out the superseded writes of a sibling that has no conflict, but it
+ * sends those with this dot. So the marker reaches the devices.
  */
 export const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
 

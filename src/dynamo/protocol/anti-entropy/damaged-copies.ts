@@ -95,8 +95,8 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
           operations: [deletion, { type: 'delete', key: rowKey(key) }],
           isReindexed: true
         }
-      // A transfer may have skipped the damaged row. Then this peer holds a copy that it does not
-      // own, and has no hint for it.
+      // The transfer of a partition to its new owners may have skipped the damaged row. Then this
+      // peer holds a copy that it does not own, and has no hint for it.
       const owners = ownersOf(routing, key)
       const owed =
         owners.includes(routing.self) || hints.holds(key)
@@ -115,8 +115,11 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
    * Repairs a damaged hint, of which even the storage key may be wrong.
    * - If the hint is also in memory, it is written again.
    * - If not, its target is uncertain, so the copy gets hints for all owners.
-   * - If there is no copy under the hint's key, a new transfer pass must find the copy. Deleting
-   * the row of the settled ring makes the next start do that pass, in case of a crash.
+   * - If there is no copy under the hint's key, nobody can tell which copy the hint was for. So
+   *   `transfer` begins a new *pass*: it goes through all stored partitions, and sends those that
+   *   this peer does not own to their owners (`../handoff/transfer.ts`). A crash may cut that pass
+   *   short. So the row `settledRingKey`, which says that nothing is left to send in this ring, is
+   *   deleted too. A start that does not find the row makes a pass.
    */
   *#repairHint(deletion: BatchOperation): Task {
     const { replica, hints, routing, transfer } = this.dependencies

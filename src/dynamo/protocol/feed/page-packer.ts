@@ -16,10 +16,12 @@ const candidatesMax = 8
 export const noItems: Uint8Array = new Uint8Array(0)
 
 /**
- * Encodes and compresses items. Their keys lose `prefix`, which names their list. Each sibling
- * lists the writes that it has superseded. To save space, an item's only sibling keeps just the
- * latest `namesMax` of them, and those for which its context cannot stand in, because it does not
- * cover their dots.
+ * Encodes and compresses items. Each key is sent without `prefix`, which names the list.
+ *
+ * Each sibling names the writes that it has superseded, and those names take space. So if an item
+ * has just one sibling, only the latest `namesMax` names are sent. For the older writes, the
+ * record's context tells the reader that they are superseded. The exception is a write with
+ * `unconfirmedDot`, which no context covers: its name is always sent.
  */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))

@@ -7,7 +7,7 @@
  * for the *agreed* time: the time that has come for most servers. Among browsers alone, the time
  * must have come for most of the members that are online, and for two at least
  * (`dynamo/protocol/membership/server-clocks.ts`). The only server of a cluster has nobody to ask,
- * and uses `earlier-start.ts`.
+ * so it compares the time of its start with the stored time of an earlier one (`earlier-start.ts`).
  *
  * An expiry is an ordinary delete, which is written once all siblings of the key are due. So all
  * peers agree on it whatever their clocks say, watchers are told, a clock that is set back revives
@@ -51,8 +51,11 @@ export class Expiry {
   /** The monotonic time at which a jump ahead was first seen, while that jump is distrusted. */
   #jumpedAtMs: number | undefined
   /**
-   * The wall time that an earlier start confirms (`earlier-start.ts`). It is set only on the only
-   * server of a cluster, by its first sweep that finds a value.
+   * The wall time up to which a cluster's only server may delete, judged by the time since its
+   * earlier start (`earlier-start.ts`). If that was yesterday, the clock is plausible, and this is
+   * the time of the present start. If it seems a year ago, the clock may be wrong, and this is the
+   * time of the earlier start. It is 0 if the comparison proves nothing. The first sweep that finds
+   * a value sets it. Other peers leave it unset.
    */
   #confirmedMs: number | undefined
   /** The trusted wall time at which the next sweep is due. */
@@ -213,7 +216,7 @@ export class Expiry {
   }
 
   /**
-   * True if the value may be deleted: its time is agreed, or an earlier start confirms it. The only
+   * True if the value may be deleted: its time is agreed, or is not after `#confirmedMs`. The only
    * server of a cluster may have neither just after its start. It then also trusts its clock if no
    * sibling was written more than `plausibleStepMs` before that start. A clock that is far ahead
    * would make the siblings look older.

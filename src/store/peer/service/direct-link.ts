@@ -1,7 +1,11 @@
 /**
- * The `EngineLink` (`engine-link.ts`) to a peer that runs in this thread. A call is a call of the
- * service's function: nothing is copied or repeated, and calls are queued only while the peer
- * restarts.
+ * Connects the `Peer` object that an app calls to the running peer, if that runs in this thread.
+ * It is one of two kinds of `EngineLink`, the interface for that connection. The other kind sends
+ * the calls to the tab that runs the peer (`../tabs/tab-link.ts`).
+ *
+ * The *service* (`service.ts`) has a function for each call, which does the work. Here that
+ * function is called directly: nothing is copied or repeated, and calls are queued only while the
+ * peer restarts.
  */
 import { engineView } from '../../engine/cluster/engine-view.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -112,6 +116,8 @@ export class DirectLink implements EngineLink {
       caller: CallerOf<Name>,
       ...input: readonly unknown[]
     ) => AnswerOf<Name>
+    // `memberCode` is the separately loaded code that a client does without. Only that code begins
+    // a restart that calls wait for, so it also has the function that holds them back.
     const { restarting, memberCode } = this.#peer
     if (restarting === undefined || memberCode === undefined) return serve(caller, ...input)
     // The peer is restarting, so the call is held back until it runs again.

@@ -1,6 +1,9 @@
 /**
- * Tells which peers have the writes of a full replica (`holders.ts`). Such a peer acknowledges its
- * own writes, so "delivered" means only that they are on its own disk. It keeps no hints for absent
+ * Tells which other peers have this peer's writes (`holders.ts`), if this peer is a *full replica*:
+ * a member that stores every key, as a browser in a group does.
+ *
+ * A full replica acknowledges its own writes. So when the outbox is done with a write, and calls it
+ * "delivered", the write may be only on this peer's disk. A full replica keeps no hints for absent
  * members either. Instead it has *dirty bits*, which say for all its writes together whether
  * another member, or a server, still lacks any (`dynamo/protocol/serverless/unshared-writes.ts`).
  */
@@ -50,7 +53,12 @@ export class GroupHolders implements Holders {
     return none
   }
 
-  /** Returns a check that the writes made so far have reached a server, if there is any other. */
+  /**
+   * Returns a check to poll. It is true once the writes made so far have reached a server, or if
+   * this peer is a server itself, or the cluster has none. `exceptedName` is a key that the caller
+   * does not wait for, as a string (`toMapKey`). If only that key has unsent writes, the check is
+   * true at once.
+   */
   checkOfSent(exceptedName: string | undefined): () => boolean {
     const areOnServer = this.#peer.unshared.checkOfServers(exceptedName)
     return () => this.#isServer || !this.#hasServers || areOnServer()

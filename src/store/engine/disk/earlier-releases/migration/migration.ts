@@ -2,6 +2,9 @@
  * Brings the rows of an earlier format to the current one, a format at a time. Only a storage that
  * needs it loads this module.
  *
+ * The steps end at `unconvertedFormat`, the oldest format whose rows need no conversion.
+ * `storedFormat`, which this release writes, may be higher, but has only added kinds of rows.
+ *
  * 1. **Draft.** The new rows are written beside the old ones, under a prefix of their own. Nothing
  *    else changes, so after a crash or on a full disk the earlier release still finds everything.
  *    The next attempt begins a new draft.
@@ -112,8 +115,10 @@ class Migration {
   async run(): Promise<void> {
     const storage = this.#storage
     this.#reportProgress(0)
-    // A storage reports lost rows only until its next write. So the replica's id is deleted now,
-    // which has the replica refilled even after a crash.
+    // A storage reports lost rows (`recovered`) only until its next write, so a crash during the
+    // migration would hide the loss. The first write therefore deletes the replica's id. A start
+    // that finds no id takes a new one, and forgets that it had received all its partitions
+    // (`storage-state.ts`). So it asks the other owners for their copies again.
     if (storage.status().recovered > 0)
       await storage.write([...this.#step.marks(this.#options.description), deletion(replicaIdKey)])
     const isDecided = (await readOrDamaged(storage, decidedKey)) !== undefined
