@@ -99,7 +99,7 @@ export function conflictsIn<Value>(
     if (conflicts.length > 0) byField.set(field, [...(byField.get(field) ?? []), ...conflicts])
   }
   const conflicts: Conflicts = Object.fromEntries(byField)
-  return byField.size === 0 ? undefined : (conflicts as Conflicts<Value>)
+  return byField.size === 0 ? undefined : conflicts
 }
 
 /** The registers below `parent` that keep their conflicts, and have several values. */

@@ -9,12 +9,16 @@ import { launchOptions } from '../../setup/launch.ts'
 import { readText } from '../../setup/project.ts'
 import { until } from '../../setup/until.ts'
 
+/** A file of the project as a browser can import it, without a bundler. */
+const moduleAt = (url: string): string =>
+  stripTypeScriptTypes(readText(url.slice(1))).replaceAll(" from '@", " from '/node_modules/@")
+
 test('Back asks the server for a private file again once the user has a new ticket', async () => {
   let requests = 0
   const server = createServer(({ url = '' }, response) => {
     if (url === '/receipt') requests += 1
-    const [type, body] = url.startsWith('/src/')
-      ? ['text/javascript', stripTypeScriptTypes(readText(url.slice(1)))]
+    const [type, body] = /^\/(src|node_modules)\//.test(url)
+      ? ['text/javascript', moduleAt(url)]
       : url.startsWith('/api/')
         ? ['application/json', '{ "ticket": "with fewer grants" }']
         : ['text/plain', url]

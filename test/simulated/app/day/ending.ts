@@ -63,14 +63,20 @@ export async function endDay(world: World): Promise<void> {
   await scene.pass(5000)
   const { backEnd } = servers
   if (backEnd === undefined) return scene.found('BROKE', 'no back end runs')
-  const times = await scene.until(timesAt(backEnd.peer))
-  for (const token of await scene.until(tokensInTeams(world, backEnd.peer)))
+  await checkEnd(world, backEnd.peer)
+  await spendEvening(world, backEnd.peer)
+}
+
+/** Compares what the back end's `peer` has with the ledger. */
+async function checkEnd(world: World, peer: Peer): Promise<void> {
+  const { scene, ledger, site } = world
+  const times = await scene.until(timesAt(peer))
+  for (const token of await scene.until(tokensInTeams(world, peer)))
     times.set(token, (times.get(token) ?? 0) + 1)
   for (const work of ledger.all) if (site.has(work)) times.set(work.token, 1)
   ledger.checkEnd(times, work => fateInTeam(world, work))
-  if (scene.hasRules) await scene.until(world.referee.checkConflicts(backEnd.peer))
+  if (scene.hasRules) await scene.until(world.referee.checkConflicts(peer))
   if (scene.hasTeams) checkErased(world)
-  await spendEvening(world, backEnd.peer)
 }
 
 async function endTeams(world: World): Promise<void> {
