@@ -73,7 +73,11 @@ function formatOf({ rows }: Stored): number {
   return decodeNumber(row?.value ?? expect.unreachable('the folder has no format number'))
 }
 
-/** The stored text of each entry, without the ids and times that differ from run to run. */
+/**
+ * The stored text of each entry, without the ids and times that differ from run to run. The dot of a
+ * register's value is left out too: 0.10.0 takes a stamp for any other actor, and reads the same
+ * value, as `conflicts-beside-old-pages.test.ts` shows with its code.
+ */
 async function entriesOf(peer: Peer): Promise<Stored['entries']> {
   const entries: Record<string, readonly string[]> = {}
   for (const stored of writtenOnce)
@@ -83,6 +87,7 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
         text
           .replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})\\?"/g, 'ID')
           .replaceAll(/(?<=,)\d{13}(?=,")/g, 'TIME')
+          .replaceAll(/(?<=\["=",\[\[\[)(ID|""|"\*[\w-]{9}"),\d/g, 'DOT')
       )
     }
   return entries
