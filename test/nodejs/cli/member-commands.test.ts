@@ -50,7 +50,7 @@ describe('plan', () => {
     [['evict', 'a', 'leave', 'b', 'evict', 'c'], { evict: ['a', 'c'], leave: ['b'] }]
   ])('%j requests the matching plan', async (words, change) => {
     expect((await run(['plan', ...words])).code).toBe(0)
-    expect(store.lastOptions).toEqual([{ join: [], leave: [], evict: [], ...change }])
+    expect(store.lastOptions).toEqual([{ join: [], leave: [], evict: [], update: [], ...change }])
   })
 
   test('prints what moves, the minimum, and the ring before and after, in 80 columns', async () => {

@@ -51,8 +51,13 @@ function registerValues(
   const writers = edits.filter(({ change }) => change[field] !== undefined)
   const losesTo = (edit: Edit, other: Edit): boolean =>
     other.saw.has(edit) || (areClocksRight && other.calledAtMs > edit.madeAtMs + registerLeadMsMax)
+  // A put states only what differs from its device's copy. So one that repeats a value which it has
+  // seen may have left the field alone.
+  const mayOmit = ({ kind, saw, change }: Edit): boolean =>
+    kind === 'put' && [...saw].some(seen => seen.change[field] === change[field])
+  const stating = writers.filter(edit => !mayOmit(edit))
   return writers
-    .filter(edit => !writers.some(other => losesTo(edit, other)))
+    .filter(edit => !stating.some(other => losesTo(edit, other)))
     .map(({ change }) => change[field])
 }
 
