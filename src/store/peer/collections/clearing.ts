@@ -10,7 +10,7 @@ import type { KeyPart } from '../../api/keys.ts'
 import { partBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { checkRequestOptions, waitOptions } from '../../engine/input/options.ts'
-import type { BeforeDeletes } from '../service/clear.ts'
+import type { BeforeDeletes, PageHooks } from '../service/clear.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 
 export class Clearings {
@@ -38,14 +38,14 @@ export class Clearings {
     list: string,
     listOf: (group: string) => string,
     options: ClearCollectionOptions | undefined,
-    before?: BeforeDeletes
+    hooks?: PageHooks
   ): Promise<ClearResult> {
     const reader = new OptionReader('clear options', options, ['groups', 'w', ...waitOptions])
     if (!Array.isArray(reader.get('groups') ?? []))
       reader.problem('ERR_OPTIONS', 'groups must be an array of names')
     reader.finish()
     const { groups, ...request } = options ?? {}
-    return this.#clear([list, ...(groups ?? []).map(listOf)], request, before)
+    return this.#clear([list, ...(groups ?? []).map(listOf)], request, hooks)
   }
 
   /** True while a write of this key has to wait. */
@@ -71,20 +71,29 @@ export class Clearings {
   #clear(
     given: readonly KeyPart[],
     options: ClearOptions,
-    before?: BeforeDeletes
+    { before, onPage }: PageHooks = {}
   ): Promise<ClearResult> {
     const lists = given.map(partBytes)
     this.#engineLink.mustRun()
     const request = checkRequestOptions(this.#engineLink.options, 'delete', options)
     const back: BeforeDeletes = async page => {
-      await before?.(page)
+      onPage?.(page)
+      if (before === undefined) return
+      await before(page)
       // A peer that is stopping finishes this call, but may have refused the writes of `before`.
       this.#engineLink.mustRun()
     }
+    const showsPages = before === undefined ? 'unawaited' : 'awaited'
     return this.#enqueue(lists.map(toMapKey), () =>
-      before === undefined
+      (before ?? onPage) === undefined
         ? this.#engineLink.call('clear', request, lists, request)
-        : this.#engineLink.call('clear', { signal: request.signal, back }, lists, request, true)
+        : this.#engineLink.call(
+            'clear',
+            { signal: request.signal, back },
+            lists,
+            request,
+            showsPages
+          )
     )
   }
 

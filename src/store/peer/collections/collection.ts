@@ -74,7 +74,7 @@ import type { Strays } from './strays.ts'
 import { mustNameExpiry } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
-import type { BeforeDeletes } from '../service/clear.ts'
+import type { BeforeDeletes, ClearedPage, PageHooks } from '../service/clear.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
@@ -190,12 +190,12 @@ export class Collections {
         ...(options?.groups ?? []).map(scope => scopeOf(list, scope))
       ]
       // An undo of the clear needs the deleted entries, as that of a delete does.
-      const result = await this.#clear(list, formats, options, async page => {
+      const onPage = (page: ClearedPage): void => {
         const cleared = this.#dataTypeFormats(lists()[page.listIndex] ?? list, definition)
         for (const { itemText: id, siblings } of page.items)
           if (id !== undefined) cleared(id).noteDelete?.(siblings)
-        await before?.(page)
-      })
+      }
+      const result = await this.#clear(list, formats, options, { before, onPage })
       for (const each of lists())
         for (const cache of [this.#counts, this.#fields]) cache.markCleared(each, editor.nowMs)
       return result
@@ -212,11 +212,11 @@ export class Collections {
     list: string,
     formats: Formats<unknown>,
     options: ClearCollectionOptions | undefined,
-    before?: BeforeDeletes
+    hooks?: PageHooks
   ): Promise<ClearResult> {
     formats('').check?.(undefined)
     const listOf = (scope: string): string => scopeOf(list, scope)
-    return this.#dependencies.clearings.clearCollection(list, listOf, options, before)
+    return this.#dependencies.clearings.clearCollection(list, listOf, options, hooks)
   }
 
   #keyToWrite(list: string, id: string): Key {

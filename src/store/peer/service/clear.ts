@@ -25,6 +25,13 @@ export interface ClearedPage {
 /** Is awaited before each page is deleted. If it fails, so does the clear. */
 export type BeforeDeletes = (page: ClearedPage) => Promise<void>
 
+/** What the calling tab does with each page. */
+export interface PageHooks {
+  readonly before?: BeforeDeletes | undefined
+  /** Only gets to see the page. The clear goes on without it, if its tab hangs or closes. */
+  readonly onPage?: (page: ClearedPage) => void
+}
+
 export async function clearLists(
   peer: Lifecycle,
   lists: readonly Uint8Array[],

@@ -127,18 +127,20 @@ export function serviceOf(peer: Lifecycle) {
       keys: readonly BatchKey[],
       request: Request
     ) => peer.requests.batch({ keys, back: caller.back }, localRequest(request, caller)),
-    /** With `showsPages`, the caller is asked before each page is deleted. */
+    /** With `showsPages`, the caller gets each page before it is deleted. */
     clear: (
       caller: ToldCaller<ClearedPage>,
       lists: readonly Uint8Array[],
       request: Request,
-      showsPages?: boolean
+      showsPages?: 'awaited' | 'unawaited'
     ) =>
       clearLists(
         peer,
         lists,
         localRequest(request, caller),
-        showsPages === true ? caller.back : undefined
+        showsPages === 'unawaited'
+          ? async page => void caller.back?.(page).catch(() => undefined)
+          : showsPages && caller.back
       ),
     /** Makes the key's edits stop waiting for the owners, as when their tab is closing. */
     hurry: (_caller: Caller, key: Uint8Array, made?: PlannedWrite, calls?: readonly TabCall[]) =>

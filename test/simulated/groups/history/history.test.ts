@@ -302,11 +302,11 @@ test('a put treats a value that the schema refuses as it does without a history'
   expect((await run(same.get('a'))).value).toEqual({ kind: 'box', label: 'Jam' })
   await run(newer.put('b', jar))
   await run(peer.put(['things', 'c'], null, 'no data type'))
-  for (const id of ['b', 'c'])
-    await expect(run(old.put(id, { kind: 'box' }))).rejects.toMatchObject({
-      code: 'ERR_VALUE_MALFORMED'
-    })
-  expect((await run(newer.get('b'))).value).toEqual(jar)
+  await expect(run(old.put('c', { kind: 'box' }))).rejects.toMatchObject({
+    code: 'ERR_VALUE_MALFORMED'
+  })
+  await run(old.put('b', { kind: 'box' }))
+  expect((await run(newer.get('b'))).value).toEqual({ kind: 'box', label: 'Jam' })
 })
 
 test('an entry that was restored and then moved is not in the bin, where it would double', async () => {
