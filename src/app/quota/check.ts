@@ -42,10 +42,10 @@ interface DailyUsage {
 const dayMs = 86_400_000
 const accountsMax = 65_536
 /**
- * An edit records its device in the entry. So an edit that takes a word away may still make the
- * value longer, by up to this many bytes.
+ * An edit records its device and its writer in the entry. So an edit that takes a word away may
+ * still make the value longer, by up to this many bytes.
  */
-const editBytes = 128
+const editBytes = 256
 const overdraftMaxOf = (bytesMax: number): number => Math.max(bytesMax / 16, 4096)
 const tombstoneBytesMaxOf = (bytesMax: number): number => Math.max(2 * bytesMax, 256 * 1024)
 

@@ -49,15 +49,18 @@ function registerValues(
   areClocksRight: boolean
 ): readonly unknown[] {
   const writers = edits.filter(({ change }) => change[field] !== undefined)
-  const losesTo = (edit: Edit, other: Edit): boolean =>
-    other.saw.has(edit) || (areClocksRight && other.calledAtMs > edit.madeAtMs + registerLeadMsMax)
-  // A put states only what differs from its device's copy. So one that repeats a value which it has
-  // seen may have left the field alone.
-  const mayOmit = ({ kind, saw, change }: Edit): boolean =>
-    kind === 'put' && [...saw].some(seen => seen.change[field] === change[field])
-  const stating = writers.filter(edit => !mayOmit(edit))
+  // A put states only what differs from its device's copy. Each title is new, but in another field
+  // a put may have said nothing. It then beats only what it has seen, if none of that has its value.
+  const losesTo = (edit: Edit, other: Edit): boolean => {
+    if (other.kind === 'put' && field !== 'title') {
+      const isRepeated = [...other.saw].some(seen => seen.change[field] === other.change[field])
+      return other.saw.has(edit) && !isRepeated
+    }
+    const isLater = other.calledAtMs > edit.madeAtMs + registerLeadMsMax
+    return other.saw.has(edit) || (areClocksRight && isLater)
+  }
   return writers
-    .filter(edit => !stating.some(other => losesTo(edit, other)))
+    .filter(edit => !writers.some(other => losesTo(edit, other)))
     .map(({ change }) => change[field])
 }
 

@@ -258,7 +258,7 @@ test('two devices do not both take the last place, and founding and deleting has
 })
 
 test('deleted keys are bounded too', async () => {
-  const { peer } = await (await appOf({ teamBytesMax: 20_000 })).logIn('ben')
+  const { peer } = await (await appOf({ teamBytesMax: 22_000 })).logIn('ben')
   const notes = notesOf(peer, 'home')
   await notes.put('kept', 'tea')
   const { taken, reason } = await fill(async round => {
