@@ -202,6 +202,18 @@ export class Updates {
     // A further round would only tidy the siblings up. On a device it may be sent hours later. If
     // another user has deleted the item meanwhile, it would come back although nobody edited it.
     if (isMergedByReaders && this.#outbox.takes(key, request)) return written
+    return this.#mergeSiblings(key, update, request, lock, written)
+  }
+
+  /** Runs further rounds while concurrent writes leave siblings beside the `first` write. */
+  async #mergeSiblings(
+    key: Uint8Array,
+    update: UpdateCall,
+    request: CheckedRequestOptions,
+    lock: KeyLock,
+    first: PutResult
+  ): Promise<PutResult> {
+    let written = first
     for (let round = 2; written.siblings > 1 && round <= updateRoundsMax; round++) {
       this.#run.metrics.count('update.conflict')
       try {
