@@ -35,7 +35,7 @@ import { notFound, notFoundReply, plainWrite } from './keys.ts'
 import { mustGrantKey, mustGrantList } from './login.ts'
 import { patched } from './merge-patch.ts'
 import { pageReply } from './pages.ts'
-import { contextReply, jsonReply, type Reply } from './replies.ts'
+import { contextReply, headerContextReply, jsonReply, type Reply } from './replies.ts'
 import { untyped } from './untyped.ts'
 import { decodableWeightOf, weightOf } from './weights.ts'
 import {
@@ -80,10 +80,9 @@ export async function getEntry(call: Call): Promise<Reply> {
   }
   // A context would let a write replace the sibling that could not be read.
   if (kind === 'untyped' || error !== undefined) return jsonReply(entry)
-  return contextReply(
-    entry,
-    outlined ? entryContextOf(key, outlined(id).outline(siblings)) : context
-  )
+  return outlined === undefined
+    ? contextReply(entry, context)
+    : headerContextReply(entry, entryContextOf(key, outlined(id).outline(siblings)))
 }
 
 export async function putEntry(call: Call): Promise<Reply> {

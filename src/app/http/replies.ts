@@ -61,6 +61,14 @@ export function contextReply(value: object, context: Uint8Array, status = 200): 
   )
 }
 
+/** Like {@link contextReply}, for a long context: the JSON has it only if no header can. */
+export function headerContextReply(value: object, context: Uint8Array): Reply {
+  const text = toBase64Url(context)
+  return text.length > contextHeaderLengthMax
+    ? jsonReply({ ...value, context: text })
+    : jsonReply(value, 200, { 'dynamesh-context': text })
+}
+
 export function responseOf({ status, headers, body }: Reply, delivery: Delivery): Response {
   const init = {
     status,
