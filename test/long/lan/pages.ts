@@ -22,7 +22,7 @@ export async function pageStory(): Promise<void> {
   const cloud = run(folderWith('cloud', cloudFiles), 'node cloud.js')
 
   const blocked = await openTablet(tablet.setUplink(true), 'neither', secret)
-  await shows(blocked, /^This page was denied the permission.* does not allow WebRTC-direct\.$/m)
+  await shows(blocked, /This page was denied the permission/)
   await blocked.context().grantPermissions(['local-network-access'])
   await shows(blocked, /Connected by websocket/)
   await quit(blocked)

@@ -11,6 +11,11 @@ import { poll } from '../../setup/poll.ts'
 import { cloudIp, folderWith, guideFile, run, shell, type Machine } from './site.ts'
 
 const origin = 'https://shop.example'
+/** Chromium and its headless shell have different flags for this policy. */
+const withoutUdp = [
+  '--webrtc-ip-handling-policy=disable_non_proxied_udp',
+  '--force-webrtc-ip-handling-policy=disable_non_proxied_udp'
+]
 
 /** Builds the page as the guide says. `/mesh` leads to the box, like a proxy with a certificate. */
 export async function publish(files: Readonly<Record<string, string>>): Promise<Server> {
@@ -57,7 +62,9 @@ export async function openTablet(
     '--ignore-certificate-errors',
     `--host-resolver-rules=MAP shop.example ${cloudIp}`,
     `--ip-address-space-overrides=${cloudIp}:443=public`,
-    ...(allowed === 'webrtc-direct' ? [] : ['--force-fieldtrials=WebRTC-NoSdpMangleUfrag/Enabled/'])
+    // The page may not edit its SDP offer, so it dials by WebRTC Direct v2.
+    '--force-fieldtrials=WebRTC-NoSdpMangleUfrag/Enabled/',
+    ...(allowed === 'webrtc-direct' ? [] : withoutUdp)
   ]
   const browser = await chromium.launch({ ...launchOptions(flags), executablePath })
   // Each permission that is not listed is denied.
