@@ -30,9 +30,6 @@ export async function diagnose(
   error: unknown
 ): Promise<Obstacle | undefined> {
   const name = error instanceof Error ? error.name : ''
-  // The dialler must edit its own SDP offer, which a browser may forbid.
-  if (address.transport === 'webrtc-direct' && name === 'InvalidModificationError')
-    return { reason: 'not-dialable', message: 'This browser does not allow WebRTC-direct.' }
   if (address.transport !== 'websocket' || address.relayed) return undefined
   const state = await permissionState(isLoopbackAddress(address) ? 'loopback' : 'local')
   // A page cannot see where a name leads. A local DNS server may resolve the app's domain to a
