@@ -14,11 +14,6 @@ export function roomKey(room: Uint8Array): Uint8Array {
   return concatBytes(prefixBytes, room)
 }
 
-/**
- * Returns true for the key of a room. Releases 0.1.0 and 0.2.0 wrote visitors' heartbeats to that
- * key, and a storage may still hold them. They are no data of the application, so nobody waits for
- * them, or keeps them for sending.
- */
 export function isRoomKey(key: Uint8Array): boolean {
   return key[0] === prefixBytes[0] && equalBytes(key.subarray(0, prefixBytes.length), prefixBytes)
 }

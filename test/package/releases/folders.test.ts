@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { derive } from '../../../src/entry/derive.ts'
-import { authorityOf, issueTicket, text, type Peer } from '../../../src/entry/nodejs.ts'
+import { authorityOf, issueTicket, json, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { Release } from '../../setup/releases/fixtures.ts'
 
@@ -41,6 +41,20 @@ test('the unsent write of a client of 0.1.0, which it stored as a hint, arrives'
 test("a visitor's heartbeat, which 0.1.0 stored as a hint too, is not sent", async () => {
   const server = await serverAfterDelivery('heartbeat')
   expect((await server.get(':presence:kitchen')).texts).toEqual([])
+})
+
+test('an update and a delete that 0.1.0 has stored are not made again when they are retried', async () => {
+  const release = new Release('817c4ac')
+  const ids = release.json<Record<'update' | 'delete', string>>('requests.json')
+  const folder = release.unpack('requests.tar.gz', await temporaryFolder())
+  const peer = await startPeer({ storage: join(folder, 'server') })
+  const counts = peer.collection('counts', { codec: json<number>(), merge: 'last-write-wins' })
+
+  // That release has counted one payment. It has also freed a seat, which was then taken again.
+  await counts.update('paid', (count = 0) => count + 1, { requestId: ids.update })
+  await counts.delete('seat', null, { force: true, requestId: ids.delete })
+  expect((await counts.get('paid')).value).toBe(1)
+  expect((await counts.get('seat')).value).toBe(2)
 })
 
 test('derived rows of 0.6.0, which have no reverse index, are kept and move on', async () => {

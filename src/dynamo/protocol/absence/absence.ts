@@ -30,7 +30,6 @@ import type { MessageOf } from '../wire/messages.ts'
 import type { Rejoin, RejoinDependencies } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
-import { discardKey } from '../machine/meta-rows.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /**
@@ -300,10 +299,9 @@ export class Absence extends Machine<AbsenceDependencies> {
       key: contactKey,
       value: encodeCheckpoint(this.#checkpoint)
     }
-    // A storage of an early release may have the row of a discard (`discard.ts`), which nothing reads.
     this.io.emit({
       kind: 'write',
-      batch: [checkpoint, { type: 'delete', key: discardKey }],
+      batch: [checkpoint],
       fail: () => this.rewriteCheckpoint()
     })
   }

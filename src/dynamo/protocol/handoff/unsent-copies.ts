@@ -12,7 +12,6 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberStatus } from '../../core/members/member-status.ts'
-import { isRoomKey } from '../../core/room-key.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { CompletionDependencies } from './completion.ts'
@@ -71,9 +70,7 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
       )
     }
     const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
-    const onlyHere = [...hinted].filter(
-      ([name, { key }]) => !isRoomKey(key) && !counted.has(name) && isOnlyHere(key)
-    )
+    const onlyHere = [...hinted].filter(([name, { key }]) => !counted.has(name) && isOnlyHere(key))
     // The count is the open puts, the hinted copies, and the partitions that no other owner has.
     let count = coordinator.open.size + onlyHere.length
     for (const [partition, others] of otherOwners.entries())

@@ -19,12 +19,6 @@ export function firstFormatSpareKey(name: string): Uint8Array {
 /** Meta row with the number of the rows' format, from format 3 on. */
 export const formatKey: Uint8Array = metaKey('format')
 
-/**
- * Meta row in which earlier releases recorded that they were discarding copies
- * (`absence/discard.ts`).
- */
-export const discardKey: Uint8Array = metaKey('discard')
-
 /** Meta row with the digest of the last ring in which this peer had no copies left to move. */
 export const settledRingKey: Uint8Array = metaKey('settled-ring')
 

@@ -3,7 +3,6 @@
  * so the request waits until there is something to lose: an own write, or a group's data, of which
  * this device may come to have the last copy.
  */
-import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasServers } from '../../engine/driver/servers.ts'
 import { untilAborted } from '../../support/wait.ts'
@@ -28,8 +27,8 @@ export class Persistence {
   }
 
   /** To be called after each write. */
-  readonly wrote = (key: Uint8Array): void => {
-    if (!this.#isNeeded && !isRoomKey(key)) this.#needed()
+  readonly wrote = (): void => {
+    if (!this.#isNeeded) this.#needed()
   }
 
   /** To be called after each step of the protocol. */

@@ -18,7 +18,6 @@
 import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { emptyRecord, nothingSeen } from '../../../dynamo/core/versions/record.ts'
-import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { hasServers } from '../../engine/driver/servers.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -145,8 +144,7 @@ export class Acknowledgements {
     { durable, acknowledged, coordinator }: PutOutcome
   ): void {
     const { protocol, options } = this.#dependencies
-    // The heartbeats of a presence room are soon outdated, so their loss does no harm.
-    const isAtRisk = !options.durable && !isRoomKey(entry.key)
+    const isAtRisk = !options.durable
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isRetained = isAtRisk && this.#steps.isDevice && !isInOwnReplica
     if (entry.isDependent && this.#steps.isDevice) this.#steps.journal?.keep(entry)

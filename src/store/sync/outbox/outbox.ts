@@ -21,7 +21,6 @@ import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import { outboxBytesMax, outboxWritesMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
-import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
@@ -270,7 +269,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (!this.isDevice) return false
     // `named` lists the options that the caller has set. A caller who sets `w` wants that quorum,
     // so the write goes directly, unless it is a client's `w: 1`.
-    if (named.includes('w')) return w === 1 && protocol.isClient && !isRoomKey(key)
+    if (named.includes('w')) return w === 1 && protocol.isClient
     // The replica of a peer that is the whole cluster is all the disk that a write needs.
     const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching
     return !isWholeCluster || this.entries.ofKey(key).some(({ stage }) => stage === 'waiting')

@@ -20,7 +20,6 @@ import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
 import { failedKeysMax } from '../../../dynamo/core/limits.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
-import { isRoomKey, presencePrefix } from '../../../dynamo/core/room-key.ts'
 import type { SyncState } from '../../api/sync.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasServers, reachableServers } from '../../engine/driver/servers.ts'
@@ -202,8 +201,6 @@ export class SyncStates {
 
   /** Call when a write call begins. Returns its number for {@link ended}. */
   began(key: Uint8Array): number {
-    // The keys of rooms have no sync state. No call has the number 0, so `ended` ignores it.
-    if (isRoomKey(key)) return 0
     // A subscriber may begin another write, which takes the next number.
     const call = ++this.#lastCall
     this.#saving.set(call, key)
@@ -268,7 +265,7 @@ export class SyncStates {
    */
   failed(scope: CheckedScope, error: unknown): void {
     const { key } = scope
-    if (!isStoreError(error) || (key !== undefined && isRoomKey(key))) return
+    if (!isStoreError(error)) return
     // A write that its caller has called off has not failed, and neither has one that goes on from
     // the outbox.
     if (error.code === 'ERR_ABORTED' && error.outcome === 'none') return
@@ -382,7 +379,7 @@ export class SyncStates {
     for (const reason of this.#reasons(undefined, this.#savingWrites())) addReason(reason)
     if (rest !== 'on the server') return states
     // The replica here may still have copies that their other holders lack.
-    const lagging = holdersOf(this.#peer.run).laggingKeys(name => !name.startsWith(presencePrefix))
+    const lagging = holdersOf(this.#peer.run).laggingKeys(() => true)
     for (const [key, state] of lagging) addReason({ state, key })
     return states
   }
@@ -390,8 +387,7 @@ export class SyncStates {
   /** The state of one scope is that of its first reason. Without one, the replica decides. */
   #state(scope: Scope, saving = this.#savingWrites()): SyncState {
     const [first] = this.#reasons(scope, saving)
-    const hasCopy = (name: string): boolean => isIn(scope, name) && !name.startsWith(presencePrefix)
-    return first?.state ?? whereCopiesAre(this.#peer.run, hasCopy)
+    return first?.state ?? whereCopiesAre(this.#peer.run, name => isIn(scope, name))
   }
 
   /**

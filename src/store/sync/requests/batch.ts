@@ -137,7 +137,7 @@ export class Batches {
 
     const areDurable = await untilAborted([signal], () => durability)
     if (areDurable === undefined) throw abortedLate(signal)
-    for (const { key } of writes) this.#dependencies.wrote(key)
+    if (writes.length > 0) this.#dependencies.wrote()
     outbox.deduplication.succeeded(request.call)
     return { durable: areDurable.every(Boolean) }
   }

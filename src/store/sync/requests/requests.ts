@@ -48,7 +48,7 @@ export interface RequestDependencies {
   readonly outbox: Outbox
   readonly sync: SyncStates
   /** Called for each write whose call resolves. */
-  readonly wrote: (key: Uint8Array) => void
+  readonly wrote: () => void
   /** Throws while the peer does not run. */
   readonly mustRun: () => void
 }

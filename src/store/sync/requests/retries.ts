@@ -3,52 +3,31 @@
  * an idempotency key.
  *
  * A caller's id has 32 hexadecimal digits. A stored id has 24 digits that name the request, and
- * then a checksum of the value (`dynamo/core/request-names.ts`). A retried update may compute
- * another value, so the search ignores the checksum. The first attempt may be stored under either
- * of two names:
+ * then a checksum of the value. The name is *folded* from the caller's id: the last 8 digits are
+ * XORed into the first 24 (`dynamo/core/request-names.ts`). A retried update may compute another
+ * value than its first attempt, so the search ignores the checksum.
  *
- * - *Folded*: the caller's last 8 digits are XORed into the first 24. That is today's form.
- * - *Unfolded*: the caller's first 24 digits alone, as release 0.1.0 stored them.
- *
- * A *retry id* has its name already, so it is not folded again, and it matches any value.
+ * A *retry id* is what an error hands to its caller for the next attempt. It has its name already,
+ * so it is not folded again, and it matches any value.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import {
-  requestOf,
-  withoutValue,
-  writerOf,
-  type ReplicaId,
-  type RequestId
-} from '../../../dynamo/core/identifiers.ts'
-import { folded, isRetryId, retryIdOf } from '../../../dynamo/core/request-names.ts'
+import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { folded, retryIdOf } from '../../../dynamo/core/request-names.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import { writeOf, type EarlierWrite } from '../../../dynamo/core/versions/order.ts'
-
-interface Writers {
-  ofReplica(replica: ReplicaId): unknown
-}
-
-/**
- * True if the first attempt with this id may be stored as release 0.1.0 did it. That stored only
- * the first 24 digits, which callers had to keep unique. So a stored write with those digits is the
- * first attempt, unless the id shows that they are not unique: the id ends in a counter, or a peer
- * has chosen it, so that it begins with a member's replica id. In those cases the call counts as
- * new, since losing a write is worse than making it twice.
- */
-function mayBeUnfolded(id: RequestId, members: Writers): boolean {
-  const endsInCounter = id.startsWith('00', 24) && !id.endsWith('00000000')
-  return !endsInCounter && !isRetryId(id) && members.ofReplica(writerOf(id)) === undefined
-}
+import {
+  acceptsUnfoldedUpdate,
+  hasUnfoldedDelete,
+  type Writers
+} from './earlier-releases/unfolded-ids.ts'
 
 /**
- * The id to go on with for a delete: that of its first attempt if `record` has it under the first
- * 24 digits of `id`, or else `id`.
+ * The id with which a delete goes on. A caller may pass the stored id of its first attempt, which
+ * must not be folded again. So if `record` has that attempt, the result is its retry id.
  */
 export function deleteRequest(record: WholeRecord, id: RequestId, members: Writers): RequestId {
-  const unfolded = requestOf(id, undefined)
-  return (unfolded === id || mayBeUnfolded(id, members)) && writeOf(record, unfolded) !== undefined
-    ? retryIdOf(id)
-    : id
+  const isStoredId = requestOf(id, undefined) === id && writeOf(record, id) !== undefined
+  return isStoredId || hasUnfoldedDelete(record, id, members) ? retryIdOf(id) : id
 }
 
 /** What an earlier attempt of an update wrote. Its value may have been another. */
@@ -57,12 +36,11 @@ export function earlierUpdate(
   id: RequestId,
   members: Writers
 ): EarlierWrite<Uint8Array> | undefined {
-  const known = writeOf(record, id) ?? writeOfAnyValue(record, folded(id))
-  // The checksum of an empty value is all zeros. So a stored id that ends in zeros may be the whole
-  // id of another call, with the same first digits. It is not taken for an attempt of this one.
-  const mayBeAnotherWrite =
-    !mayBeUnfolded(id, members) || writeOf(record, requestOf(id, undefined)) !== undefined
-  return known ?? (mayBeAnotherWrite ? undefined : writeOfAnyValue(record, id))
+  return (
+    writeOf(record, id) ??
+    writeOfAnyValue(record, folded(id)) ??
+    (acceptsUnfoldedUpdate(record, id, members) ? writeOfAnyValue(record, id) : undefined)
+  )
 }
 
 /** Like {@link writeOf}, for a request whose value is unknown. */

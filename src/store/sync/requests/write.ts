@@ -41,7 +41,7 @@ export interface WriteDependencies {
   readonly basis: EditBasis
   readonly outbox: Outbox
   /** Called for each write whose call resolves. */
-  readonly wrote: (key: Uint8Array) => void
+  readonly wrote: () => void
 }
 
 /** How a write came about, if not by a plain put. */
@@ -88,7 +88,7 @@ export class Writes {
   readonly #reads: Reads
   readonly #basis: EditBasis
   readonly #outbox: Outbox
-  readonly #wrote: (key: Uint8Array) => void
+  readonly #wrote: () => void
   /** Reads under way for callers whose writes were refused, by key. */
   readonly #readsToMerge = new Map<string, Promise<Reading>>()
   #requestCounter: number
@@ -356,7 +356,7 @@ export class Writes {
     outcome: PutOutcome,
     options: CheckedRequestOptions
   ): PutOutcome | Promise<PutOutcome> {
-    this.#wrote(key)
+    this.#wrote()
     this.#outbox.deduplication.succeeded(options.call, key, outcome.request)
     return isRepetition(options, outcome)
       ? this.#readBack(key, outcome, options).then(() => outcome)

@@ -32,6 +32,7 @@ export async function adoptEarlierWrites(
   const keyIfAdopted = async (key: Uint8Array): Promise<readonly Uint8Array[]> => {
     const copy = await copyOf(key)
     if (copy === undefined) return []
+    // That release also wrote the heartbeats of presence rooms as keys. They are long outdated.
     const mayDropHints = isRoomKey(key) || (await adoptCopy(outbox, key, copy))
     return mayDropHints ? [key] : []
   }

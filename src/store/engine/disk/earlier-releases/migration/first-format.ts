@@ -41,7 +41,6 @@ import type { Storage, StorageOperation, StorageRow } from '../../../../../dynam
 import {
   firstFormatSpareKey,
   spareKey,
-  discardKey,
   settledRingKey
 } from '../../../../../dynamo/protocol/machine/meta-rows.ts'
 import {
@@ -77,7 +76,7 @@ const dropped: readonly Uint8Array[] = [
   // These measured an absence by the wall clock. Read as cluster time they could make the peer
   // discard copies that nobody else has.
   contactKey,
-  discardKey
+  metaKey('discard')
 ]
 
 export const fromFirstFormat: MigrationStep = {
