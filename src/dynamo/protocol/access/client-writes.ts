@@ -1,5 +1,6 @@
 /**
- * Sanitises the causal context of a client's write, before an owner applies it.
+ * Sanitises the causal context of a client's write, before an owner applies it. A client is a
+ * user's device, and may run modified code.
  *
  * A context lists the writes, or *dots*, that the new write supersedes. A forged context could name
  * a write that has yet to be made, and so delete it in advance. So a client is trusted only about
@@ -27,8 +28,9 @@ import type { Task } from '../machine/task.ts'
 import { isMintedBy } from '../../core/versions/client-dots.ts'
 
 /**
- * A place that is reserved in a list with an item limit, or the reason why there is none. Release
- * it when the write has ended.
+ * A client's ticket may limit how many items a list has, so its write of an item first reserves a
+ * free slot in the list. This is that reservation, or the reason why there is none. Release it when
+ * the write has ended.
  */
 export type ListReservation = { release(): void } | 'list-full' | 'overloaded'
 
@@ -49,10 +51,17 @@ const wallTimeMax = 2 ** 52
 const watermarksMax = 3
 
 /**
- * Returns the part of a client's context that `copy` confirms. The rest may be writes that the
- * owners lost when they were restored from a backup. That rest is recorded in *watermarks*, each an
- * actor with the highest counter that the client has seen (`dynamo/core/versions/lost-dots.ts`).
- * The dots of `self` get none, since a restored replica has a new id.
+ * Returns the part of a client's context that `copy`, the owner's record of the key, confirms.
+ *
+ * The unconfirmed rest may name writes that the owners lost when they were restored from a backup.
+ * Say that Ada has read Ben's write, the restore loses it, and she overwrites the key. If Ben's
+ * device sends the lost write again, her write should still supersede it. So the rest is noted in
+ * *watermarks*, each an actor with the highest counter that the client has seen
+ * (`dynamo/core/versions/lost-dots.ts`). `resent` are the lost writes that have come back already,
+ * under new dots, and that the context covers by their old ones.
+ *
+ * Actors of the replica `self` get no watermark. A restored replica has a new id, so no dot under
+ * its present id can have been lost.
  */
 export function confirmedSeen(
   client: PeerId,

@@ -1,4 +1,8 @@
 /**
+ * Lets an operator end a client's present ticket before it expires, for example because its user
+ * has lost access to a team. Every peer runs this. A member enforces the cutoffs, and a client
+ * learns here that it needs a new ticket.
+ *
  * A *cutoff* is an operator's signed statement that the tickets which a client was issued until
  * then no longer count. The client is told, and has a grace period to present a new ticket. So the
  * app's server can change a device's grants, in either direction, without locking it out.
@@ -72,8 +76,9 @@ export class Cutoffs extends Machine<CutoffsDependencies> {
    * True for a client's ticket that no longer counts. That includes one which `islands` refuses: an
    * *island* is a server that is cut off, and the tickets that it issues count only there.
    *
-   * Tickets of other roles are never ended. Otherwise Eve could give the app a server's peer id as
-   * that of her device, and a cutoff of her device would lock that server out.
+   * Tickets of other roles are never ended. A device tells the app its own peer id. So Eve could
+   * claim a server's peer id for her device, and a cutoff of "her device" would otherwise lock that
+   * server out.
    */
   ends(peer: PeerId, terms: TicketTerms): boolean {
     const { role, issuedMs } = terms

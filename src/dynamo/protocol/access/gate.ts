@@ -7,8 +7,13 @@
  * it must fetch a new one.
  *
  * Clients are in no membership view, and unknown to the failure detector. So they are never owners
- * or fallbacks, and vouch for nobody. Being connected to one does not advance the cluster time. A
- * client's ticket reaches only the peers that it connects to.
+ * or fallbacks, and their word about whether another peer is alive does not count. Being connected
+ * to one does not advance the cluster time. A client's ticket reaches only the peers that it
+ * connects to.
+ *
+ * A ticket's role is `replica` or `operator`, which are both members, or `client`. An *open*
+ * cluster has no keys and no tickets, and lets everybody in. A *gateway* is a server that forwards
+ * a client's messages to the other servers.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -1,16 +1,21 @@
 /**
- * A server in *island mode* reaches no majority, and serves its clients from its own replica. Default
- * quorums then count only that server, for its own calls and for those of its clients.
- * `store/peer/operations/island-mode.ts` decides when a server is an island.
+ * Keeps a server useful to its clients while it is cut off from most other servers, such as a
+ * branch office's server when the internet is down. Such a server is an *island*, and serves its
+ * clients from its own replica. Default quorums then count only that server, for its own calls and
+ * for those of its clients. `store/peer/operations/island-mode.ts` decides when a server is an
+ * island.
  *
- * A ticket that an island issues may have stale grants. So it names the island's random id, and no
- * other server accepts it. Nor does that server, once its island mode has ended. No clock and no list
- * of devices is needed for that.
+ * A *ticket* is a client's access token, and its *grants* are permissions on key prefixes. An
+ * island issues tickets from data that may be stale: Ada may have lost her access on the other
+ * servers meanwhile. So such a ticket must count on this island alone. Each period of island mode
+ * has a random id, which the ticket carries as a special grant. Other servers refuse the ticket,
+ * and so does the issuing server once that period has ended. This needs no clock and no list of
+ * devices.
  *
- * A *ticket* is a client's access token, and its *grants* are permissions on key prefixes. It names
- * its island by a special grant. A server is `connected`, an `island`, or `expired`: still cut off,
- * with a replica too old to decide on access. An island sends its clients a *notice* with its id,
- * and a notice without an id ends the island mode.
+ * A server's state is `connected`, an `island`, or `expired`: still cut off, with a replica too old
+ * to decide on access. Both sides run this class. On a server, `enter` sets the state, and sends
+ * the clients a *notice* with the island's id, or without an id when the island mode has ended. On
+ * a client, `receive` takes those notices.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
@@ -33,6 +38,7 @@ const noticeMs = { repeat: 5000, expire: 16_000 } as const
 interface IslandsDependencies extends GateDependencies {
   readonly gate: Gate
   readonly wireVersions: WireVersions
+  /** This peer's readers of list feeds. `review` lets each reconsider which owner it reads from. */
   readonly followers: { review(): void }
 }
 

@@ -2,9 +2,10 @@
  * Publishes an operator's statement, such as a revocation: signs it, adds it to its replicated list
  * (`signed-list.ts`), and waits until another member has it.
  *
- * `operator.ts` has one publisher for revocations and one for cutoffs. A statement counts as
- * confirmed when it comes back: Ada publishes it, and Ben, who has received it, passes it back to
- * her. The only member of a cluster, if it is a server, confirms by storing it.
+ * `operator.ts` has one publisher for revocations, which lock a peer out, and one for cutoffs,
+ * which end a client's present tickets. A statement counts as confirmed when it comes back: Ada
+ * publishes it, and Ben, who has received it, passes it back to her. The only member of a cluster,
+ * if it is a server, confirms by storing it.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'

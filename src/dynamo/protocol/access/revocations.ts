@@ -4,7 +4,8 @@
  * and evicts it from the ring. Clients learn only of revoked members.
  *
  * The list is bounded. When it is full, it forgets its oldest revocation of a peer that was no
- * member. So an operator may add to a full list only if all tickets of that peer have expired.
+ * member. Forgetting a revocation must not let its peer in again. So `operator.ts` adds to a full
+ * list only if all tickets of the peer that would be forgotten have expired.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -64,8 +65,8 @@ export class Revocations extends Machine<SignedListDependencies> {
   }
 
   /**
-   * Locks out the revoked members again, because a crash may have kept a revocation and lost its
-   * eviction.
+   * Locks out the revoked members again, because a crash may have come after a revocation was
+   * stored, and before the eviction was.
    */
   start(): void {
     for (const peer of this.dependencies.membership.view.present)

@@ -258,8 +258,9 @@ export class SignedList<
   }
 
   /**
-   * A statement stays valid when its issuer's ticket expires or is revoked. Otherwise new members
-   * would let revoked peers in.
+   * A statement stays valid when its issuer's ticket expires or is revoked. A member that joins
+   * later checks all statements for the first time. If it refused those of a former operator, it
+   * would let the peers in that this operator has revoked.
    */
   #isValid(statement: Signed<Payload>): boolean {
     const { configuration, verifier } = this.#options

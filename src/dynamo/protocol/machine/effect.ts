@@ -1,10 +1,14 @@
 /**
  * *Effects* describe, as data, the I/O that a *step* of the protocol asks for. A step is one
- * synchronous call of the protocol. The driver in `store/` performs them, and calls `done` or
- * `fail` of a storage effect as a step of its own.
+ * synchronous call of the protocol. The protocol does no I/O itself. The driver in `store/`
+ * performs the effects, and later calls `done` or `fail` of a storage effect as a step of its own.
  *
- * A write carries the effects that may leave only after it is durable, so "acknowledge before it is
- * on disk" cannot be written by accident.
+ * A `write` effect lists in `then` the effects that the driver may perform only once the write is
+ * durable, such as sending an acknowledgement. So no code acknowledges by accident what is not yet
+ * on disk.
+ *
+ * The file has the types of storage calls, the *outcomes* with which a caller's get or put ends,
+ * the events that the protocol reports, and last the union `Effect`.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
@@ -59,7 +63,7 @@ export interface RangeOutcome extends QuorumOutcome {
   readonly entries: readonly (KeyCopy & Pick<GetOutcome, 'isHere'>)[]
   /** True when nothing of the range is left. */
   readonly isEnd: boolean
-  /** True when only one owner was asked for values. */
+  /** True when only one owner was asked for values, and the others only for their versions. */
   readonly hadDigests: boolean
 }
 

@@ -1,14 +1,16 @@
 /**
  * Cluster time: milliseconds that pass only while members are in contact. It does not depend on
- * wall clocks, except that a full replica adds `serverless/time-between-visits.ts`.
+ * wall clocks, with one exception: a full replica also adds some of the time between its runs
+ * (`serverless/time-between-visits.ts`).
  *
  * Each peer counts on its monotonic clock while it hears from others or is the whole cluster. It
  * stores the total, and adopts the time of any member that is ahead. So a peer that was cut off,
  * suspended or stopped is behind by as long as the others ran without it. If the whole cluster was
  * stopped, no peer is behind.
  *
- * Tombstones age in cluster time (`tombstone-reaper.ts`), so a returning peer can tell whether any
- * may have been reaped (`absence.ts`).
+ * Tombstones age in cluster time, and are reaped after the *grace period* (`tombstone-reaper.ts`).
+ * So when Ada returns and finds her time far behind Ben's, she can tell that the tombstones of
+ * deletes that she missed may be gone already (`absence.ts`).
  *
  * The total advances at each contact (`heard`). Between two contacts, `at` adds the time since the
  * last one, up to a limit after which this peer counts as cut off.
@@ -23,8 +25,9 @@ export class ClusterTime {
   /** Age at which tombstones are reaped. */
   readonly graceMs: number
   /**
-   * Silence after which this peer counts as cut off. A 24th of the grace period is far less than a
-   * long absence.
+   * How long this peer may hear from nobody (a *silence*) before it counts as cut off, and its
+   * cluster time stands still. A 24th of the grace period is small enough that the time counted
+   * during a silence cannot hide a long absence.
    */
   readonly #silenceMsMax: number
   #timeMs: number
@@ -81,7 +84,8 @@ export class ClusterTime {
   }
 
   /**
-   * The time for a new write; 0 while this peer is cut off or alone, because others may be ahead.
+   * The cluster time with which a new write is stamped. It is 0, for unknown, while this peer is
+   * cut off or alone, because the time of the others may then be far ahead of its own.
    */
   ofWrite(now: Instant): number {
     return this.#isShared && this.isRunning(now) ? this.at(now) : 0

@@ -1,12 +1,13 @@
 /**
- * Evicts members from the cluster: by an operator's order, or after a long absence. Only members
- * evict.
+ * Evicts members from the cluster: by an operator's order, or after a long absence. Every member
+ * runs this, and clients do not. An eviction is a signed member record that declares another member
+ * gone for good.
  *
  * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
  * member is evicted only if no connected peer sees it either, because this peer's own link may be
  * at fault. For the same reason, a peer without connections evicts no member. Connections to
  * clients do not count, because clients cannot be asked whom they see. The exception is a cluster's
- * only server, which may never meet another member.
+ * only server: it may never meet another member, so it does evict while only clients are connected.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { messageEntriesMax, goneMembersMax } from '../../core/limits.ts'
@@ -136,9 +137,11 @@ export class Evictions extends Machine<EvictionsDependencies> {
   }
 
   /**
-   * True for an unknown member that is up and past its first run, while this view may have
-   * forgotten old evictions. The member may have been evicted, and then lacks the writes to its
-   * partitions since.
+   * True if `record` may be of an evicted member whose eviction this peer has forgotten. A view
+   * remembers only `goneMembersMax` departed members. Say that Ben was evicted long ago, and comes
+   * back with a record that still says `up`. He lacks all writes to his partitions since then, so
+   * that record cannot be trusted. The signs are: the view is at that limit, it does not know him,
+   * and he is past his first run.
    */
   mayBeForgotten(record: MemberRecord): boolean {
     const { membership } = this.dependencies

@@ -7,11 +7,13 @@
  * outage. So, as in Lifeguard (Dadgar et al. 2018), the ping gets more time when other peers are
  * silent too, and is retried once when its timer fires late.
  *
- * Only *neighbours* are expected to be connected. All other members are *distant*, and are dialled
- * on demand. A distant peer counts as reachable until a dial fails or it misses a reply, so no peer
- * has to ping all others. A new member record from a distant suspect clears the suspicion.
+ * A peer keeps connections only to some members, its *neighbours* (`neighbourhood.ts`). All other
+ * members are *distant*, and are dialled on demand. A distant peer counts as reachable until a dial
+ * fails or it misses a reply, so no peer has to ping all others. A new member record from a distant
+ * suspect clears the suspicion.
  *
- * A wrong suspicion costs a hint, never a write. Peers do not share their suspicions.
+ * A wrong suspicion loses no write: the suspect's copy goes to a fallback, which hands it off
+ * later. Peers do not share their suspicions.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -60,7 +62,10 @@ export interface FailureDetectorDependencies {
 export class FailureDetector extends Machine<FailureDetectorDependencies> {
   readonly #peers = new Map<PeerId, Health>()
   readonly times: ReplyTimes = new ReplyTimes()
-  /** Peers that missed a reply and were pinged. */
+  /**
+   * The *checks* under way: peers that missed a reply and were pinged. `workMs` is the time that
+   * the peer gets to answer, apart from the network's delay. `isRepeated` marks the one retry.
+   */
   readonly #checks = new Map<
     PeerId,
     { readonly sentAtMs: number; readonly workMs: number; readonly isRepeated: boolean }
@@ -118,7 +123,10 @@ export class FailureDetector extends Machine<FailureDetectorDependencies> {
     if (wasReachable && !this.isReachable(peer)) this.dependencies.reachabilityChanged(peer, false)
   }
 
-  /** Drops what is known of a peer that is no member. Visitors come and go without end. */
+  /**
+   * Drops what is known of a peer that is no member. Such peers, clients for example, come and go
+   * without end, so the map would otherwise grow for ever.
+   */
   forget(peer: PeerId): void {
     this.#peers.get(peer)?.timer.stop()
     this.#peers.delete(peer)

@@ -1,6 +1,10 @@
 /**
- * Limits the gossip that is processed in a second. Senders share the limit, so that one cannot keep
- * the updates of others out.
+ * Limits how many gossip messages this peer processes in a second. Each message is a signed member
+ * record, and may cost a signature check. Each sender gets a fair share of the limit, so that a
+ * flood from Ben cannot crowd out Ada's updates.
+ *
+ * It also counts how often a sender repeats the same outdated record, and reports a sender that
+ * does so too often to the `witness`, the log of protocol violations.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import { FairShare } from '../../core/fair-share.ts'

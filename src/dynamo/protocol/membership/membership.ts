@@ -3,13 +3,15 @@
  * all peers.
  *
  * Records are gossiped when they change, and at a slow heartbeat. Gossip may be lost, so every few
- * seconds each peer also compares views with a random neighbour, and both pull what they lack.
- * Except for evictions, a peer signs only its own record. It refutes a newer record about itself
- * with a higher incarnation.
+ * seconds each peer also compares views with a random neighbour, and both pull what they lack. A
+ * peer signs only its own record, with one exception: an *eviction* is a record by which one member
+ * declares another gone. If Ada gets a record about herself that is newer than her own, such as an
+ * eviction, she *refutes* it: she publishes her own record again under a higher version.
  *
- * A *view* is the newest record of each member. A record's version is its *incarnation*, and then a
- * sequence number. A *run* lasts from a peer's start to its stop. A *transient client* stores
- * nothing, and is in no other peer's view.
+ * A *view* is the newest record of each member. A record's version is a pair: first the
+ * *incarnation*, a counter that a refutation raises, and then a sequence number, which rises with
+ * each record that the peer signs. A *run* lasts from a peer's start to its stop. A *transient
+ * client* stores nothing, and is in no other peer's view.
  *
  * A comparison, or *view exchange*, narrows the difference down (`view-exchange.ts`). One peer
  * sends the digest of its view. If that differs, the other answers with a summary of its versions.
@@ -67,7 +69,7 @@ export const membershipMs = {
   heartbeatPerMember: 10_000
 } as const
 
-/** Meta row of this storage incarnation's replica id. */
+/** Key of the row with the *replica id*, the random name of this storage's contents. */
 export const replicaIdKey: Uint8Array = metaKey('replica')
 
 /** This peer's member record at its start. */
@@ -208,8 +210,10 @@ export class Membership extends Machine<MembershipDependencies> {
 
   #compareWithRandomPartner(): void {
     const { neighbourhood, detector, viewPolling } = this.dependencies
-    // An evicted member that is still connected may have missed its eviction, and may itself take
-    // this peer for evicted. Neither would ever begin an exchange.
+    // Partners are the neighbours, and also evicted members that are still connected. If Ada and
+    // Ben have evicted each other during a network partition, neither is the other's neighbour.
+    // Without this case, neither would begin an exchange, so neither would learn of the eviction
+    // and refute it.
     const isPartner = (each: PeerId): boolean =>
       neighbourhood.neighbours.has(each) || this.#view.get(each)?.status === 'evicted'
     const peers = detector.connectedPeers().filter(isPartner)
@@ -217,7 +221,7 @@ export class Membership extends Machine<MembershipDependencies> {
     if (peer !== undefined && viewPolling.takesTurn(peer)) this.compare(peer)
   }
 
-  /** True when the member's newest record is durable here. */
+  /** True when the member's newest record is on this peer's disk. */
   isKept(peer: PeerId): boolean {
     return this.#writer.isDurable(peer)
   }
@@ -281,7 +285,8 @@ export class Membership extends Machine<MembershipDependencies> {
   ): void {
     if (record !== undefined) {
       const { member, gate } = this.dependencies
-      // A member that this peer may have evicted long ago, and then forgotten, is evicted again.
+      // A member that this peer may have evicted long ago, and then forgotten, is evicted again. It
+      // has missed writes, and the eviction makes it join anew and fetch them.
       const isForgotten = member?.evictions.mayBeForgotten(record) === true
       this.merge([record])
       if (isForgotten && !gate.isClient) member.evictions.evict(peer)
@@ -353,12 +358,13 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   #onViewsEqual(from: PeerId): void {
-    // A sender that is in no view is a transient client, and no member's timer begins an exchange
-    // with it. So this peer sends its digest back. Otherwise that client would wait for ever, if
-    // the digest that it was sent when it connected was lost.
+    // A sender that is in no view is a transient client. It waits for a digest from this peer to
+    // end its first exchange. The one that it was sent on connecting may be lost, and the periodic
+    // exchanges never pick a transient client. So this peer sends its digest back.
     const isSelfMember = this.shared === this.#view
     if (isSelfMember && this.#view.get(from) === undefined) this.compare(from)
-    // An equal view has the record of a departure, so both peers now know of that departure.
+    // If one of the two peers has left the cluster, the equal views prove that the other knows so.
+    // The peer that has left waits for that proof before it stops.
     if (this.#own.status === 'left') this.dependencies.member?.departure.heard(from)
     else if (this.#view.get(from)?.status === 'left') this.#awaitingConfirmation.add(from)
     this.#confirmDepartures()
@@ -412,8 +418,9 @@ export class Membership extends Machine<MembershipDependencies> {
       if ((index + 1) % checksMax === 0) yield* this.io.sleep(0)
     }
     this.merge(updates.filter(record => this.dependencies.gate.accepts(record)))
-    // Where another version wins, such as one of two evictions, the sender is told. It may never
-    // begin a comparison itself.
+    // The merge may have preferred another record to the one that arrived, as when two members have
+    // evicted the same peer. The sender gets the winning record now, because it may never begin a
+    // comparison itself.
     const winners = updates.flatMap(record =>
       this.shared.get(record.peerId) === record ? [] : [record.peerId]
     )
@@ -456,7 +463,8 @@ export class Membership extends Machine<MembershipDependencies> {
   /**
    * Returns false for a record whose incarnation is so high that the member might never be able to
    * publish a higher one. Such a record is ignored. Otherwise Eve could evict Ada for good, by an
-   * eviction with the highest number. The ceiling rises with the clock, so Ada can always pass it.
+   * eviction with the highest number. So there is a *ceiling* on incarnations, which rises with the
+   * wall clock. Ada can soon exceed any number that was accepted.
    */
   #isRefutable({ peerId, issuer, incarnation }: MemberRecord): boolean {
     if (incarnation >= forgedMin)
@@ -506,11 +514,13 @@ export class Membership extends Machine<MembershipDependencies> {
 
   /**
    * Refutes a newer record about this peer: an eviction, or its own record from a run that its
-   * storage has forgotten. An evicted peer has missed writes to its partitions, so it joins again.
-   * The new incarnation starts at this run's first sequence number, and not at 0. Others may get
-   * the record before it is durable here. After a crash the next run may then refute with the same
-   * incarnation, and only its higher sequence numbers keep two different records from having one
-   * version.
+   * storage has forgotten, as after a restore from a backup. An evicted peer has missed writes to
+   * its partitions, so it joins again.
+   *
+   * The new incarnation starts at this run's first sequence number, and not at 0. The reason is
+   * that others may get the refutation before it is durable here. After a crash, the next run may
+   * then refute again with the same incarnation. Each run has higher sequence numbers than the
+   * last, so the two different records still get different versions.
    *
    * Ben evicts Ada in her incarnation 3 while her laptop sleeps. She wakes, gets that record, and
    * publishes incarnation 4, which replaces the eviction in every view.

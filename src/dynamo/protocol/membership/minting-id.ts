@@ -12,9 +12,9 @@
  * as its last row, and the next run reuses it if the stopped run began only minutes ago, and the
  * storage does not say that it may be a copy.
  *
- * Not covered: a snapshot of the whole disk that is taken after such a short run, and restored
- * within those minutes. The peer notices that only when it meets a member that knows its later run
- * (`membership.ts`).
+ * One case is not covered: a snapshot of the whole disk is taken after such a short run, the peer
+ * runs again, and the snapshot is restored within those minutes. The saved id is then used twice.
+ * The peer notices that only when it meets a member that knows its later run (`membership.ts`).
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { identifierBytes, type ReplicaId } from '../../core/identifiers.ts'

@@ -1,13 +1,16 @@
 /**
- * Lets a device recognise that its cluster was rebuilt. The new servers have the old name and key,
- * so they admit it. But its view is full of servers that are gone for good. It would wait for
- * these, and a member would give them partitions in the new ring.
+ * Lets a device recognise that its cluster was rebuilt. Say that an operator wipes all servers, and
+ * starts new ones with the old cluster name and key. They admit Ada's browser, but her view still
+ * lists the old servers, which are gone for good. She would wait for those. If she is a member, she
+ * would also spread their records, and the new ring would give partitions to servers that do not
+ * exist.
  *
- * Servers remember each other even after they have left. So two views that have no server in common
- * are of two clusters. Before a device takes the record of an unknown server, it asks the sender
- * about the servers that it knows. If the sender knows none and reaches a server of its own, while
- * the device reaches none, then the device forgets its members. It keeps its copies and writes, and
- * joins like a newcomer.
+ * Servers remember each other even after they have left. So if two views have no server in common,
+ * they belong to two different clusters. Before a device takes the record of an unknown server, it
+ * asks the sender about the servers that it knows. The device takes the cluster for rebuilt if
+ * three things hold: the sender knows none of those servers, the sender reaches a server of its
+ * own, and the device reaches none of the old ones. The device then forgets the members that it
+ * cannot reach. It keeps its copies and writes, and joins like a newcomer.
  *
  * Nobody is evicted. If the old servers turn up after all, they meet the device, and the two
  * clusters become one.
@@ -83,8 +86,9 @@ export class Recognition extends Machine<RecognitionDependencies> {
   }
 
   answer(from: PeerId, { id, servers }: MessageOf<'recognise'>): void {
-    // A server that is still joining has founded nothing. It may have met this device before any
-    // other member.
+    // Servers that are still joining do not count as a cluster of their own. A new server of the
+    // old cluster may have met the asking device before any other member, and so know none of the
+    // device's servers yet.
     const serving = this.#servers().filter(({ status }) => status !== 'joining')
     const isSame =
       serving.length === 0 ||

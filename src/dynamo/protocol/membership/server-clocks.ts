@@ -1,6 +1,7 @@
 /**
  * Estimates clock skew, so that a wrong date on one device neither hides nor deletes live values.
- * It gives two results:
+ * Values can have an expiry time. If Ada's laptop is a day ahead, she must not take today's values
+ * for expired. This file gives two results:
  *
  * - `leadMs`, the *lead*: how far this peer's wall clock is ahead of the servers'. A reader takes a
  * value for expired only when its time has come by all of these clocks. The lead is stored, for a
@@ -8,14 +9,19 @@
  * - `agreedMs`: the wall time that most clocks have reached. A delete cannot be undone, so timed
  * deletes go by this time, which one server with a wrong date can neither advance nor hold back.
  *
- * A server tells its time when a connection opens. The message may be late, as for a frozen page,
- * so it gives only bounds, as in NTP: the server has read its clock before the message arrived, and
- * after it was asked, or else after this peer started. If the bounds are far apart, the lead
- * changes no more than they prove, and the server is asked again. It is also asked when this peer's
- * wall clock jumps against its monotonic one, because the clock was set or the device has slept.
+ * A server tells its time when a connection opens. The message may be read late, as by a frozen
+ * page, so it gives only bounds, as in NTP. The server read its clock before the message arrived.
+ * And it read it after this peer asked, or, if this peer did not ask, after this peer started. If
+ * the two bounds are far apart, the lead changes no more than they prove, and the server is asked
+ * again. The server is also asked when this peer's wall clock jumps against its monotonic one,
+ * because the clock was set or the device has slept.
  *
  * With full replication and no server, the clocks of the other browsers count for `agreedMs`. They
  * never change the lead, because a friend's date is no more likely to be right than this peer's.
+ *
+ * The *time sources* are the members whose clocks count for `agreedMs`: the other storing servers,
+ * or else those browsers. While none is online, a time from the group's *mailbox* at a relay can
+ * stand in.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
@@ -76,9 +82,10 @@ export class ServerClocks extends Machine<{
   }
 
   /**
-   * Like `leadMs`, but with a jump of a server's own clock. A server does not sleep, so if its
-   * clock has jumped ahead, it was set. Until another server has answered, that adds to the lead.
-   * Otherwise an update in that moment would replace a value that is alive.
+   * Like `leadMs`, but on a server it includes a jump of its own clock that has not been measured
+   * yet. A server does not sleep, so if its wall clock has jumped ahead, somebody has set it. Until
+   * another server has told its time again, the jump is added to the lead. Otherwise an update in
+   * that moment would take a live value for expired, and replace it.
    */
   get leadNowMs(): number {
     if (this.dependencies.membership.record?.durable !== true) return this.leadMs

@@ -1,9 +1,9 @@
 /**
  * A probation period against churn, called *settling*. A new device owns no partition at first, so
  * a short visit moves no data. It has weight 0 until it has been connected for `settleMs`, and then
- * joins the ring like any other peer. So does a device that returns after its eviction. Where no
- * server stores data, a device joins at once, unless its program has asked for a longer probation
- * than a browser's default.
+ * joins the ring like any other peer. A device that returns after its eviction goes through the
+ * same probation. Where no server stores data, a device joins at once, unless its program has asked
+ * for a longer probation than a browser's default.
  *
  * Until the device first owns a partition, its incarnation number is 0, also after a reload. Other
  * peers therefore leave it out of their membership views (`isTransientClient`).
@@ -69,8 +69,8 @@ export class Settling extends Machine<SettlingDependencies> {
   get #mustJoinAtOnce(): boolean {
     const { membership } = this.dependencies
     if (!membership.knowsMembers || hasStoringServer(membership.view)) return false
-    // A program that has asked for a long probation wants the data to stay with the present owner,
-    // such as the tab of a host. So this device waits, for as long as such a tab is open.
+    // A program that has asked for a long probation wants the data to stay with the tab that owns
+    // it now. So this device waits, for as long as such a tab is open.
     return (
       this.#options.settleMs <= settleMsBrowser ||
       !membership.view.all().some(member => this.#isOpenOwner(member))

@@ -2,9 +2,10 @@
  * Answers Merkle exchanges (`comparison.ts`) of the partitions that this peer owns, so that other
  * peers can hand off what it lacks.
  *
- * Several peers may have the same copies. The first that asks with more records than are here
- * becomes the partition's *donor*. The others are told to ask later, and then find no difference.
- * So each record travels about once.
+ * When this peer lacks a partition, several others may hold the same copies of it, and each would
+ * send them. So the first that asks with more records than are here becomes the partition's
+ * *donor*, under a lease that lasts while it keeps sending. The others are told to ask later, and
+ * then find no difference. So each record travels about once.
  *
  * Replies cover only durable copies, because the asking peer may drop its own in response.
  *
@@ -52,6 +53,7 @@ const noBytes: Uint8Array = new Uint8Array(0)
 export interface ComparisonServerDependencies {
   readonly routing: Routing
   readonly index: KeyIndex
+  /** Tracks the first download of a new full replica, by what the asking peers say they hold. */
   readonly firstSync: {
     offered(from: PeerId, question: MessageOf<'compare'>): void
     received(from: PeerId, source: SyncSource | undefined): void
@@ -238,9 +240,10 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
   }
 
   /**
-   * Returns true while anti-entropy should wait for a slow transfer to this full replica. While a
-   * photo creeps down a slow link, every other member finds it missing here, and would send it too.
-   * Writes, hints and the transfers of partitions go on.
+   * Returns true while anti-entropy should wait for a slow transfer to this full replica. While
+   * Ada's large value creeps down a slow link to this peer, every other member finds the value
+   * missing here, and would send it too. Only comparisons from the root wait. Writes, hints and the
+   * transfers of partitions go on.
    */
   #awaitsTransfer(): boolean {
     const { detector, routing } = this.dependencies
@@ -250,8 +253,9 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
   }
 
   /**
-   * Makes the asking peer the partition's donor, if it may be. A joining peer skips admission
-   * control, because it is not in the serving ring yet.
+   * Makes the asking peer the partition's donor, if it may be. Admission control can delay that, to
+   * leave capacity for requests. It is skipped while this peer is joining, because it is not in the
+   * serving ring yet.
    */
   #mayDonate(asking: DonorLease, partition: number): boolean {
     const from = asking.donor

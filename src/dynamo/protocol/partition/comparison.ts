@@ -11,6 +11,10 @@
  *
  * A *prefix* names a node of the Merkle trie: the keys whose ring positions begin with those bits.
  * Its `sum` is the node's hash. `comparison-server.ts` is the other side.
+ *
+ * A leaf of the trie is an *entry*: the start of a key's position (`place`) and the hash of its
+ * record. The top levels of the trie lead to the partitions, and the lower levels split one
+ * partition.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
@@ -50,8 +54,10 @@ export interface Compared {
 export interface ComparisonDependencies {
   readonly routing: Routing
   readonly rpc: Rpc
+  /** The log of protocol violations by other peers. */
   readonly witness: Witness
   readonly index: KeyIndex
+  /** `told` describes this peer's data, so that a new full replica can track its first download. */
   readonly firstSync: { readonly told: SyncSource | undefined }
   readonly detector: Pick<FailureDetector, 'times'>
 }

@@ -39,12 +39,12 @@ const trimStepMax = 8
 const verifyEveryMs = 200
 /**
  * A long list makes one partition very large, and while it is appended to, each comparison descends
- * into it. To release it would mean to read it all again seconds later. So a few such partitions
- * stay for a while after a comparison, beside the trie's limit.
+ * into it. If its entries were evicted from memory, they would all be read again seconds later. So
+ * a few such partitions stay for a while after a comparison, beside the trie's limit.
  */
 const largePartitions = { entriesMin: trieEntriesMax / 2, countMax: 4, keptMs: 60_000 } as const
 
-/** The index's part in the write of a record. */
+/** What the index adds to the write of a record. Call `settle` when that write has ended. */
 export interface IndexChange {
   /** To be written in the same batch. */
   readonly operations: readonly BatchOperation[]
@@ -311,9 +311,9 @@ export class KeyIndex extends Machine {
   }
 
   /**
-   * Releases partitions round-robin while the trie is too large. A partition with an open write
-   * stays. A reload could find that write on the disk already, and it would be counted again when
-   * it ends.
+   * Evicts the entries of partitions from memory, round-robin, while the trie is too large. A
+   * partition with a write in flight stays. If it were loaded again, the load could find that write
+   * on the disk already, and `settle` would then add it to the hash a second time.
    */
   #trim(stepsMax: number): void {
     if (this.trie.entriesHeld <= trieEntriesMax) return

@@ -8,8 +8,9 @@
  * never a wrong hash. The next start *recounts* a marked partition: it adds up its *index rows*,
  * which have the hash of each key's record.
  *
- * A *trailer* may follow the hash in its row, with other totals that hold until the partition's
- * next write.
+ * A *trailer* may follow the hash in its row: extra bytes in which the feed of lists saves totals
+ * of its own (`../feed/saved-tallies.ts`). Like the hash, they are valid until the partition's next
+ * write.
  *
  * Batches may fail, but must become durable in the order in which they were issued.
  */
@@ -27,13 +28,16 @@ import { spawn, type Task } from '../machine/task.ts'
 export const quietMs = 15_000
 
 /**
- * The same for a long partition of a peer that lives in short visits. Ada adds one entry to a long
- * list, and closes the page a few seconds later. Without a saved hash, her next visit would scan
- * the whole list.
+ * The same wait for a partition with many keys, in a page that is usually open only briefly. Ada
+ * adds one entry to a long list, and closes the page a few seconds later. Without a saved hash, her
+ * next visit would scan the whole list.
  */
 export const visitQuietMs = 1000
 
-/** Partitions become quiet one by one; their hashes share a flush. */
+/**
+ * Partitions become quiet one by one. They are checked only this often, so that their hashes are
+ * saved in one batch.
+ */
 const tickEveryMs = 1000
 
 const MARK_BYTES = 4

@@ -107,10 +107,12 @@ export function mayMissWrites(routing: Routing, partition: number): boolean {
 }
 
 /**
- * Returns true if the replies to a read prove too little. `replied` has this peer, and the others
- * that have answered. They are unproven if the only owner among them is this browser, which may
- * have missed writes. While this browser lacks the key's copies, one other browser does not make up
- * for a silent server either.
+ * Returns true if the replies to a read in a browser do not show that the result is up to date.
+ * `replied` has this peer, and the others that have answered. There are two such cases:
+ *
+ * - No other owner has answered, and this browser may have missed writes while it was closed.
+ * - One other owner has answered, but it is a browser too, the owning servers are silent, and this
+ *   browser has not yet received its copies of the partition (`holdsCopies`).
  */
 export function areUnproven(
   routing: Routing,
@@ -159,9 +161,10 @@ export function firstReachable(
 
 /**
  * The coordinator of a put: the first reachable durable peer of the preference list, else the first
- * reachable peer. So few peers mint dots for a key, and an acknowledged write is on a durable disk.
- * Among its equals an owner picks itself, which saves a round trip, and else `preferred`. `strict`
- * allows only owners.
+ * reachable peer. So the writes of a key come from few peers, which keeps its vector clock short,
+ * and an acknowledged write is on a durable disk. If this peer is an owner and as good a choice as
+ * any other, it picks itself, which saves a round trip. Next comes `preferred`, if that is a
+ * durable owner. `strict` allows only owners.
  */
 export function nextCoordinator(
   routing: Routing,

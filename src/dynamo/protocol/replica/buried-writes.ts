@@ -45,9 +45,10 @@ export function withoutBuried(record: StoredRecord, graves: readonly StoredRecor
  * result is their tombstone. The tombstone then reaches the sender like any delete, even a sender
  * that knows no graves, and is reaped again.
  *
- * The buried values are never stored beside that tombstone. For a write that was retried under a
- * second dot, the tombstone only hides the value. A replica that has just reaped the tombstone
- * would drop it, and keep the value.
+ * The buried values are never stored beside that tombstone. The reason is a write that was retried,
+ * and so got a second dot. The tombstone's context does not cover that dot, so the tombstone only
+ * hides the value, by its request id. If both travelled on together, a replica that has just reaped
+ * the tombstone would drop the tombstone again, and keep the value, which would then be visible.
  */
 export function storablePartOf(
   record: StoredRecord,
@@ -74,8 +75,9 @@ export function recordForRetry(
 }
 
 /**
- * Returns the events that the writer has seen or that a grave has. A new dot must not be among
- * them. Only a forged context can have put a dot that is yet to be minted into a grave.
+ * Returns the dots that the writer has seen, joined with those in the graves. The dot of a new
+ * write must not be among them, or the write would count as deleted from the start. That can happen
+ * only if a forged context has named a dot before it was given out.
  */
 export function usedDots({ context }: Seen, graves: readonly StoredRecord[]): Seen['context'] {
   return graves.reduce((all, grave) => joinContexts(all, grave.context), context)

@@ -1,6 +1,10 @@
 /**
- * A *grave* is the record that stays when a tombstone is garbage-collected (`graves.ts`). This file
- * makes graves, and computes their storage keys, key ranges and fingerprints.
+ * A *grave* is the record that stays when a tombstone is garbage-collected (`graves.ts`). It has
+ * the tombstone and the ring position of its key, so that a deleted value which turns up later can
+ * be recognised. This file makes graves, and computes their storage keys and key ranges.
+ *
+ * It also computes a grave's *fingerprint*, a short hash. Two peers find out whether they have the
+ * same graves in a partition by comparing the sums of their fingerprints.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
@@ -42,8 +46,9 @@ export function graveOf(
 }
 
 /**
- * Returns a grave's storage key: a prefix byte, the ring position, and a hash of its versions.
- * Every release stores a grave as it has arrived, so that hash covers its whole context.
+ * Returns a grave's storage key: a prefix byte, the ring position, and a hash of its versions. That
+ * hash covers the whole context. Every release stores a grave's context just as it has arrived, so
+ * all peers compute the same key.
  */
 export function graveKey({ place, record }: Grave): Uint8Array {
   return concatBytes(prefixes.grave, place, hashOfVersions(record.context, record.siblings))

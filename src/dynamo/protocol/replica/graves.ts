@@ -4,9 +4,13 @@
  * copy that turns up weeks later is recognised as deleted, or *buried* (`buried-writes.ts`).
  * Without such proof no write is dropped.
  *
- * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write
- * of its key arrives. Graves follow their partition (`absence/grave-exchange.ts`). Once they take
- * too much space, the oldest are forgotten.
+ * Say that Ada deletes "red" while Ben is offline for a month. When he returns with "red", the
+ * tombstone is long gone, but the grave shows that this very write was deleted.
+ *
+ * This class stores this peer's graves, one row each, under the ring position (`place`) of the key.
+ * A grave does not count as a stored key: it is in no index, list or feed, and is read only when a
+ * write of its key arrives. When a partition gets new owners, its graves move to them
+ * (`absence/grave-exchange.ts`). Once they take too much space, the oldest are forgotten.
  */
 import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { graveBatchMax, gravesBytesMaxDefault } from '../../core/limits.ts'
@@ -47,8 +51,8 @@ export interface GravesDependencies {
 
 export class Graves extends Machine<GravesDependencies> {
   /**
-   * For each partition that has graves, the sum of their fingerprints. Peers with equal sums have
-   * the same graves.
+   * For each partition that has graves, the sum of their *fingerprints*, which are short hashes.
+   * Peers with equal sums have the same graves.
    */
   readonly hashes: Map<number, number> = new Map()
   /** True once the rows were counted after the start. Until then any key may have a grave. */
@@ -114,8 +118,9 @@ export class Graves extends Machine<GravesDependencies> {
 
   /**
    * Takes graves from other peers. They apply to arriving writes at once. They are stored only
-   * after `dropBuried` has removed the local copies that they cover, because a stored grave is
-   * never fetched again. False if the storage failed.
+   * after `dropBuried` has removed the local copies that they cover. A stored grave is never
+   * fetched again, so in the other order a crash in between would leave those copies here for good.
+   * False if the storage failed.
    */
   *receive(graves: readonly Grave[], dropBuried: Task<boolean>): Task<boolean> {
     const byPlace = new Map<string, readonly Grave[]>()

@@ -141,8 +141,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
 
   /**
    * Mints a dot for a write and stores it. Other peers may get the dot before it is durable here.
-   * So after a failed write this peer takes a new replica id, and never gives that dot to another
-   * write.
+   * If the local write then fails, the row still has the old counter, and the next write would get
+   * the same dot. So after a failed write this peer takes a new replica id.
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
@@ -202,8 +202,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
 
   /**
    * Mints the dot of a *companion*: a write that the application adds to the commit of the write
-   * `beside`, such as its history record. No limit refuses it, and it waits for nothing. Its key is
-   * `rewritable`, or it is new: then it has no grave, and may use the epoch of `beside`.
+   * `beside`, such as its history record. No limit refuses it, and it cannot wait, because that
+   * commit is being built now. So its key must be one of two kinds. Either `rewritable` has
+   * accepted it, or nobody has ever written it. A key of the second kind has no grave and no
+   * earlier dots, so it can use the actor of `beside`, and needs no new epoch.
    */
   mintCompanion(
     companion: PutCall,
@@ -420,8 +422,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   }
 
   /**
-   * Returns true if a write may exceed the limits of a put, because its device accepted it offline.
-   * Such a write of a member has the same limits as the copies that it hands off.
+   * Returns true if a write may exceed the limits of a put on siblings and bytes. That is allowed
+   * only for a write that was made offline (`madeAtMs > 0`), because its device has told the user
+   * of success already. A member may always do so, since it could deliver the same write by
+   * handoff, where these limits do not apply. A client gets one such write for each key.
    */
   #mayExceedPutLimits(
     from: PeerId,
@@ -466,8 +470,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   }
 
   /**
-   * Finds an earlier write of this request that `writeOf` misses. A dot outside the context is from
-   * a write that failed, and does not count.
+   * Finds an earlier attempt of this request that the record's own memory of requests (`writeOf`)
+   * misses: one with another value, or one that only the table `superseded` still knows. A dot
+   * outside the context is from a write that failed, and does not count.
    */
   #earlierAttempt(
     { context, siblings }: StoredRecord,
@@ -487,7 +492,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
 
   /**
    * Returns the epoch and the counter of the next dot, or `undefined` until more epochs are leased.
-   * A copy begins a new epoch when its counter disagrees with the contexts.
+   * Normally that is the row's epoch with the next counter. The copy begins a new epoch if that dot
+   * would not directly follow what the contexts know of its actor, as when a context has forgotten
+   * the actor or claims a later dot.
    */
   #nextEpochAndCounter(
     row: LocalRow | undefined,
@@ -630,9 +637,12 @@ function withLongContext(delta: WholeRecord, { context, siblings }: StoredRecord
 
 /**
  * Replicates a retried write again under its first dot. The replicas get the whole record, or only
- * this write's value if the record is large. The caller's context is left out: a retry may carry a
- * newer one, which would delete values that the write does not replace. Returns `undefined` if the
- * value is not in memory. The write is then stored again, and still shown once.
+ * this write's value if the record is large. The caller's context is left out. A retry may carry a
+ * newer context than the first attempt, and that would delete values which the write never
+ * replaced.
+ *
+ * Returns `undefined` if the value to send is not in memory. The write then gets a second dot, and
+ * readers still see it once, because both siblings have the same request id.
  */
 function repeatEarlierWrite(
   row: LocalRow,
@@ -655,16 +665,21 @@ function repeatEarlierWrite(
 }
 
 /**
- * Answers an offline write that is superseded already: another copy of its device has sent a later
- * edit of the same *series* of offline edits. There is nothing to store or to replicate.
+ * Answers an offline write that is superseded already. A device's successive offline edits of one
+ * key form a *series*, in which each replaces those before it. Here a later edit of the series has
+ * arrived first, for example from a copy of the device's storage. There is nothing to store or to
+ * replicate.
  */
 function skipOutdatedWrite(row: LocalRow, listener: MintListener): RowChange {
   return announceAndStore(row, unknownDot, emptyRecord, 0, listener)
 }
 
 /**
- * Returns the time of a write. One that was made offline keeps its date, so it does not win over
- * what others wrote later. It still follows the earlier writes of its own writer.
+ * Returns the timestamp of a write, by which last-write-wins readers order siblings. `beside` are
+ * the siblings that stay concurrent with it, and a write is normally dated after them all. A write
+ * that was made offline keeps its date, so it does not win over what others wrote later. It is
+ * dated only after the earlier writes of its own writer. `timeToExceed` is the caller's demand for
+ * a later timestamp, which counts unless it lies too far in the future.
  */
 function timeOf(
   { madeAtMs, request, timeToExceed = 0 }: PutCall,
@@ -723,8 +738,10 @@ function exceedsPutLimits(after: StoredRecord, before: StoredRecord): boolean {
 /** True if the record has a later edit of the write's series, or had seen the write before a restore. */
 function isOutdated(record: StoredRecord, { series, seen, request }: PutCall): boolean {
   if (afterSeries(record, series) !== undefined) return true
-  // A restore can lose a write's dot. The retry then names that former dot, and a *watermark* in a
-  // sibling says up to which counter its writer had seen the lost dots (`lost-dots.ts`).
+  // A restore from a backup can lose Ada's write, and her device then sends it again, naming its
+  // former dot. Ben may have read the write before the restore, and overwritten it since. His
+  // sibling then has a *watermark*, which says up to which counter he had seen the lost dots
+  // (`lost-dots.ts`). If that includes her former dot, her write is superseded.
   const former = formerDotAmong(seen.writes, request)
   return former !== undefined && isUnderWatermark(record, former.request)
 }

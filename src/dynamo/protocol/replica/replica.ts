@@ -1,5 +1,7 @@
 /**
- * This peer's copies: an LRU cache of rows, and a queue of operations for each key.
+ * The local store of this peer's replicas. Every read and change of a key's *row*, which holds its
+ * record, goes through here. It is an LRU cache of rows, with a queue of operations for each key.
+ * An *operation* is a function from the old row to the new one (`row-operation.ts`).
  *
  * Operations that arrive while a row is read or written wait, and are then applied together. So a
  * hot key costs one row write per commit, however many writes it gets. Reads return the last
@@ -9,7 +11,8 @@
  *
  * 1. `#load` reads its row from the disk, unless it is cached.
  * 2. `#applyWaiting` runs the queued operations on that row, in memory.
- * 3. `#write` stores the result in one batch with its index and log rows.
+ * 3. `#write` stores the result in one batch with the key's entry in the Merkle index and, for an
+ *    item of a list, with an entry in that list's change log.
  * 4. `#onWritten` makes it the cached row, answers the operations, and goes on with step 2.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -125,7 +128,10 @@ export interface RowLog {
     after: StoredRecord | undefined,
     number: number | undefined
   ): void
-  /** Call when the row on the disk may differ from what the logs were told. */
+  /**
+   * Call when the row on the disk may differ from what the logs were told. The logs then distrust
+   * their *tally*, the running hash and count of the key's list.
+   */
   invalidateTally(key: Uint8Array): void
 }
 
@@ -135,6 +141,7 @@ export interface ReplicaDependencies {
   readonly logs: RowLog
   /** The hints learn that a write has ended before the operations do. */
   readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
+  /** Notifies those who watch the key. */
   copyChanged(key: Uint8Array): void
 }
 
@@ -320,7 +327,8 @@ export class Replica extends Machine<ReplicaDependencies> {
 
   #onStorageFailed(slot: Slot, failure: StorageFailure): void {
     if (slot.writing !== undefined) this.dependencies.hints.written(slot.key, false)
-    // The other owners may have what cannot be stored here.
+    // The write has failed here, but the other owners may have stored it. So watchers are told of a
+    // change all the same, and read the key again.
     if (slot.writing !== undefined) this.dependencies.copyChanged(slot.key)
     if (slot.writing !== undefined && failure === 'failed')
       this.dependencies.logs.invalidateTally(slot.key)
@@ -406,8 +414,9 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * Drops a copy, after the store has had the chance to save it (the `keep` effect). What a device
-   * has shown must be on its disk at every moment.
+   * Drops a copy, but first lets the store layer save it as a cached copy (the `keep` effect). Say
+   * that Ada's browser shows a value from this replica, and then stops owning the key. If the row
+   * were deleted first, a crash in between would leave her without the value when she is offline.
    */
   #drop(slot: Slot, record: StoredRecord, result: Applied): void {
     slot.writing = {

@@ -6,8 +6,9 @@
  * A row's key is a prefix byte, the time and the record's key. The row is written and deleted in
  * one batch with the record, and exists while the record has only tombstones.
  *
- * A delete from a peer that was cut off is *undated*: its time is 0, so its row sorts first. That
- * row's value is the time at which the delete began to age here.
+ * The time is the cluster time of the delete. A peer that is cut off does not know that time, so
+ * its delete is *undated*: the time is 0, and the row sorts first. The reaper notes in that row's
+ * value when it first saw the row, and counts the delete's age from then.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { isDeleted, recordExpiryMs, type StoredRecord } from '../../core/versions/record.ts'

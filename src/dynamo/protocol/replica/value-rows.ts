@@ -1,11 +1,13 @@
 /**
- * A copy that is too large for one row stores its large values in separate rows. So a write to a
- * key with many siblings writes only one value, and the cached copy holds only their sizes
- * ({@link StoredRecord}).
+ * The layout of large records on disk. A key's record, with all its concurrent values (*siblings*),
+ * is normally one storage row. If it is too large for that, its large values get rows of their own,
+ * the *value rows*, and the record keeps only their sizes ({@link StoredRecord}). So a write to a
+ * key with many siblings writes only the new value, and the record takes little memory. A sibling
+ * is *at hand* if its value is in the record itself.
  *
- * A value row is written with the first copy that names it, never changed, and deleted with the
- * first copy that does not. If it is missing or damaged, the copy forgets that write and gets it
- * back from the other owners.
+ * A value row is written in the batch that first makes the record refer to it, and deleted in the
+ * batch that removes that reference. It never changes. If it is missing or damaged, the record
+ * forgets that write, and gets it back from the other owners.
  */
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
 import { isAtHand, toldWhole, withValues } from '../../core/versions/record-values.ts'

@@ -1,9 +1,11 @@
 /**
  * Anti-entropy on demand: asks another member at once for all copies that this peer lacks, and for
- * its records of old deletes (`replica/graves.ts`). The next regular round may be too late, because
- * two friends may be online together for only a few seconds.
+ * its graves, the records of old deletes. A full replica does that when it meets a member. The next
+ * regular round may be too late, because two friends may be online together for only a few seconds.
  *
- * The request is the `transfer-query` of a join (`../handoff/completion.ts`). But this peer stays up
+ * It reuses the messages by which a joining peer gets its data (`../handoff/completion.ts`): this
+ * peer repeats a `transfer-query`, and the other sends its copies and then a `transfer-done`. Both
+ * messages name the rings that their sender sees. Unlike a joining peer, this peer keeps serving
  * meanwhile, and waits for no member that is away.
  */
 import { RecentMap } from '../../core/containers/recent-map.ts'

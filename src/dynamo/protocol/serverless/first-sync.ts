@@ -2,8 +2,9 @@
  * Tracks whether a full replica has finished its first download, and when it last had all that
  * another member had. Until that download ends, its lists are reported as incomplete.
  *
- * The difficulty is to know who must download from whom: a group's founder opens the same link as
- * her friends. So the smaller replica downloads from the larger, as in union by size:
+ * The difficulty is to know who must download from whom. Ada, who founded the group, opens the same
+ * link as her friend Ben, so neither device knows whether it is the newcomer. So the smaller
+ * replica downloads from the larger, as in union by size:
  *
  * 1. A new replica's *origin*, the name of the data set that it holds, is its own replica id.
  * 2. A Merkle exchange begins with the sender's origin and number of keys (`SyncSource`).
@@ -11,8 +12,10 @@
  * `partial`. It tells others what it awaits, so those who copy from it wait too.
  * 4. After a finished exchange with that origin, it adopts the origin, and is `complete`.
  *
- * Replicas of one origin never await each other. If their exchange is cut short, they are merely
- * stale. `earlierOrigin` stands for a storage that was written before there were origins.
+ * The state is `none` until the first exchange has finished. A *mailbox*, the group's data at a
+ * relay, can be the source too. Replicas of one origin never await each other. If their exchange is
+ * cut short, they are merely stale. `earlierOrigin` stands for a storage that was written before
+ * there were origins.
  */
 import { none } from '../../core/containers/short-list.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
@@ -37,6 +40,7 @@ export interface FirstSyncDependencies {
   readonly routing: Routing
   readonly membership: Pick<Membership, 'view'>
   readonly index: { readonly keys: number }
+  /** `interruptAll` makes the readers of this peer's list feeds ask again. */
   readonly livePages: { interruptAll(): void }
 }
 
@@ -172,7 +176,10 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     const isAsLarge = awaited === undefined && keys >= this.#announcedKeys
     // Of two equal replicas, neither has awaited the other. The lower name breaks the tie.
     if (this.#awaited === undefined) return isAsLarge && origin < this.#origin
-    // Two replicas await each other if both have grown while their sizes were on the way.
+    // A source that is still downloading is incomplete, so its origin is not taken. The exception
+    // is a source that awaits this very replica. That happens if both have grown while their sizes
+    // were on the way, so that each took the other for the larger. Neither would ever finish
+    // otherwise.
     if (awaited !== undefined && awaited !== this.#origin) return false
     return origin === this.#awaited.origin || origin === earlierOrigin || isAsLarge
   }
@@ -183,7 +190,8 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
    */
   awaitIfLarger(source: SyncSource): void {
     const origin = source.awaited ?? source.origin
-    // Friends who met before the first write share an origin, and have downloaded nothing yet.
+    // An empty replica awaits even its own origin. Ben may have adopted Ada's origin before she had
+    // written anything, and so has downloaded nothing yet.
     const isOwn = origin === this.#origin && this.#announcedKeys > 0
     const isKnown = isOwn || origin === this.#awaited?.origin
     if (!isKnown && this.#origin !== earlierOrigin && source.keys > this.#announcedKeys)

@@ -1,10 +1,12 @@
 /**
  * Evicts the browsers that never came back, in a group whose members visit only briefly.
  *
- * `membership/evictions.ts` times an absence in memory, and no short visit lasts `evictAfterMs`. So
- * this is mark and sweep across visits. A member's record names its *run*, which changes at each of
- * its starts. The *mark* stores the run of each absent browser. A grace period later, the *sweep*
- * evicts those whose run is still the same: nobody whom this peer has met has seen them since.
+ * `membership/evictions.ts` times an absence in memory, but a page is usually closed long before
+ * `evictAfterMs` has passed. So this file does a mark and sweep across visits. A member's record
+ * names its *run*, which changes at each of its starts. The *mark* stores the run of each absent
+ * browser. At a visit at least one grace period of tombstones later, the *sweep* evicts those whose
+ * run is still the same. Had such a browser started meanwhile and met any member that this peer has
+ * met since, its record here would show a newer run.
  *
  * An evicted full replica keeps its data, and is a member again when it returns.
  */
@@ -29,8 +31,8 @@ const idleMembersRow = rowCodec('the idle members', {
 })
 
 /**
- * The pause between two evictions. Each takes a signature and a new ring, so a page makes only one
- * in each task.
+ * The pause between two evictions. Each takes a signature and a new ring, so the page's event loop
+ * gets a turn between them.
  */
 const betweenEvictionsMs = 20
 

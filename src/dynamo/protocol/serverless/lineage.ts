@@ -8,6 +8,9 @@
  *
  * A partition counts as received only if it comes from a peer that has received it too, back to the
  * founder of the ring. So it stays orphaned at later owners, until Ada, Ben or Cy is back.
+ *
+ * The unreceived partitions are stored in one row. A peer that has finished handing its copies over
+ * sends a `transfer-done`, which lists the partitions that it has not received itself.
  */
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -134,9 +137,12 @@ export class Lineage extends Machine<LineageDependencies> {
    * it learns of the others, a newcomer is alone in its ring and owns every partition. That does
    * not mean that it has their data.
    *
-   * A newcomer that came by a relay has founded a ring. It stays a founder if the other ring is so young
-   * that all its members still hold everything. Otherwise two founders would each wait for the
-   * other.
+   * A newcomer that meets its peers at a relay cannot know whether a ring exists, so it starts as
+   * the founder of its own. Ada and Ben may both do so at about the same time. If each then took
+   * the other's ring for the older one, neither would ever count as having received anything. So
+   * the other ring counts as older only if this peer is joining it, or if it has N owners already,
+   * or if a member has gone from it. A ring with none of these signs is so young that each of its
+   * members still holds everything.
    */
   #hasFoundOlderRing(predecessors: readonly MemberRecord[]): boolean {
     const { routing, membership } = this.dependencies

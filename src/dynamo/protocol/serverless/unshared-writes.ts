@@ -1,10 +1,12 @@
 /**
- * Tells whether a full replica has writes of its own that no other member has stored, and whether
- * it has some that no server has stored, or no mailbox.
+ * Tells whether a full replica's own writes exist anywhere else, so that an app can warn its user
+ * before she closes the only copy. It answers that for three kinds of holder: any other member, a
+ * server, and a *mailbox*, in which a relay stores a group's entries.
  *
- * One dirty bit answers each question for all writes. The bits are stored in the batch of each
- * write, so they are right after a crash too. A write is shared once another member acknowledges it.
- * Writes that nobody has acknowledged are shared once a Merkle exchange with a member has ended.
+ * For each kind, one dirty bit says that such a holder may lack some write. The bits are stored in
+ * the batch of each write, so they are right after a crash too. A write is *shared* once another
+ * member acknowledges it, or a mailbox has it. Writes that nobody has acknowledged are shared once
+ * a Merkle exchange with a member has ended.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { none } from '../../core/containers/short-list.ts'
@@ -119,7 +121,10 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
     for (const backlog of this.#allBacklogs) if (backlog.open.delete(id)) backlog.missed += 1
   }
 
-  /** A member that loses its copies may have been the only other one with a write. */
+  /**
+   * Sets the dirty bits again when a member loses its copies, because it may have been the only
+   * other holder of a write.
+   */
   membersChanged(peers: readonly PeerId[]): void {
     const { routing, membership } = this.dependencies
     const before = this.#view
@@ -138,9 +143,14 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   }
 
   /**
-   * Returns a function that tells whether a server has the writes that were made up to this call.
-   * It is true at once if the only unsent writes are of the key `exceptedName`. The dirty bit would
-   * not do, because later writes keep it set while the user types.
+   * Returns a function that tells whether a server has all writes that were made up to this call.
+   * The dirty bit cannot answer that, because later writes keep it set for as long as the user
+   * types.
+   *
+   * The writes of the key `exceptedName` need not be on a server: if they are the only unsent ones,
+   * the function returns true at once. Otherwise it first waits for the puts that are open now to
+   * end. Those that end unacknowledged raise `missed`, so it then waits for a Merkle exchange that
+   * covers them.
    */
   checkOfServers(exceptedName: string | undefined): () => boolean {
     if (exceptedName !== undefined && exceptedName === this.#onlyUnsentKey) return () => true
@@ -168,7 +178,7 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
       .filter(({ missed, verified }) => verified < missed)
       .map(backlog => ({ backlog, missed: backlog.missed }))
     return () => {
-      // A peer that owns nothing lacks nothing.
+      // An exchange with a peer that owns no partition finds no difference, but proves nothing.
       if (!this.dependencies.routing.ring().isMember(peer)) return
       for (const { backlog, missed } of covered)
         backlog.verified = Math.max(backlog.verified, missed)
