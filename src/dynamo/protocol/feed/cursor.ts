@@ -1,9 +1,12 @@
 /**
  * The resume token of a change feed, and its encoding. A *cursor* is no offset in one owner's log,
  * because any owner must be able to resume it. It lists *states* that the reader's list has been
- * in, each as a hash of the whole list (`sum`) and a time. It holds the newest state and ever older
- * ones, because another owner got concurrent writes in another order, and may never have been in
- * the newest.
+ * in, each as a hash of the whole list (`sum`) and a time. An owner resumes the reader by finding
+ * one of those hashes in its own history, and sending what has changed since.
+ *
+ * One state would not be enough. Say that the owner Ada got the writes x and y in that order, and
+ * Ben got y first. A reader who has seen only x at Ada has a state that Ben was never in. So the
+ * cursor holds the newest state and a few ever older ones, and Ben resumes from the state before x.
  */
 import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import { crc32 } from '../../core/bytes/crc32.ts'

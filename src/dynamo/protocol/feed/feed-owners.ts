@@ -4,7 +4,8 @@
  *
  * `follower.ts` is the caller. A *page* is a batch of changed items, and a *cursor* names the
  * states of the list that the reader has had (`cursor.ts`). A *lease* subscribes the reader to the
- * pages that an owner pushes.
+ * pages that an owner pushes. A client's *gateway* is the server that it is connected to, and
+ * through which it reaches the others.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -66,8 +67,9 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
 
   /**
    * The owners that can be asked now. Durable owners come first, in the order in which they
-   * coordinate puts, so that a change is there before it is acknowledged. Among equal owners, a
-   * server prefers itself, and a client prefers its gateway. A browser asks itself last.
+   * coordinate puts, because the coordinator of a put has the write before any other owner does.
+   * Among equal owners, a server prefers itself, and a client prefers its gateway. A browser asks
+   * itself last.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
     return this.#ranked(preferred).filter(peer => this.#isConnected(peer))

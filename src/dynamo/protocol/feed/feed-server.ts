@@ -59,10 +59,10 @@ const requestLaneBytesMax = 64 * 1024
  */
 const smallBatchRows = 32
 /**
- * In a catch-up, an item's list of the writes that it has superseded is cut to this many, and not
- * left out. A reader gets only an item's latest record. Say that Ada's write was stored but never
- * acknowledged to her, and Ben has replaced it since. Ada can tell that her write has arrived only
- * if his record names it.
+ * Each record lists the writes that it has superseded. Most pages leave that list out, but a
+ * `resume` page keeps this many of them, because its reader skips the records in between. Say that
+ * Ada's write was stored but never acknowledged to her, and Ben has replaced it since. Ada can tell
+ * that her write has arrived only if his record names it.
  */
 const skippedWritesMax = 8
 /** For so long after a restart, an owner may still lack writes that others keep for it. */
@@ -141,7 +141,9 @@ export class FeedServer extends Machine<FeedServerDependencies> {
   follow(from: PeerId, request: Request): void {
     if (request.task === 'end') return this.dependencies.livePages.release(request.list, from)
     const { routing, lineage } = this.dependencies
-    // The partition may arrive while the page is read, and the page would still lack it.
+    // A partition is *orphaned* if its earlier owners vanished before they handed it over, so the
+    // list here may be incomplete. That is checked before and after the read: the missing data may
+    // arrive while the page is read, and the page would still lack it.
     const partition = partitionOfList(routing.ring(), request.list)
     const wasOrphaned = lineage.isOrphaned(partition)
     const reply = (answer: Answer): void => {
@@ -195,7 +197,8 @@ export class FeedServer extends Machine<FeedServerDependencies> {
     // The ring and the reader's rights may have changed while the page was read.
     if (!servesFeed(this.dependencies, partition)) return 'not-owner'
     if (!rights.mayList(from, log.prefix)) return 'forbidden'
-    // A row that turned out to be damaged is in the hash, and not in the page.
+    // The list's running hashes (its *tally*) are dropped when a row turns out to be damaged. If
+    // that happened during the read, the hash above includes an item that the page lacks.
     if (content === 'failed' || log.tally !== tally) return 'failed'
     const lagStatus = { mayLag: mayLag(this.dependencies, log) }
     // An answer without a `state` tells the reader that it cannot resume, and needs a reset.
@@ -261,10 +264,11 @@ export class FeedServer extends Machine<FeedServerDependencies> {
     cursor: Cursor
   ): Task<LogPosition | 'unknown' | 'failed'> {
     const { logs, time } = this.dependencies
-    // A list can return to an earlier hash: an item is created and deleted, and its tombstone is
-    // reaped. A reader whose cursor has that hash from before may still hold the item. Reaping
-    // takes a grace period, so a state matches only if this owner had it at most half a grace
-    // period after the reader.
+    // Equal hashes are not enough, because a list can return to an earlier hash. Say that Ada's
+    // cursor has the hash H. An item is created, and she gets it, but crashes before she saves the
+    // new cursor. The item is deleted, and its tombstone is reaped, so the list's hash is H again.
+    // Were that a match, she would keep the item for ever. Reaping takes a whole grace period, so a
+    // state matches only if this owner had it at most half a grace period after the reader.
     const isMatch = ({ sum, atMs }: ListState): boolean =>
       cursor.some(state => state.sum === sum && atMs <= state.atMs + time.graceMs / 2)
     if (isMatch(present)) return present

@@ -1,5 +1,8 @@
 /**
- * The consumer of a list's change feed, with failover. `#run` repeats three steps:
+ * Keeps a reader up to date with one list, by consuming the list's change feed from one of its
+ * owners, and switching to another when that one fails. It runs on the reader's peer. (This
+ * *follower* has nothing to do with the leader and followers among a site's tabs.) `#run` repeats
+ * three steps:
  *
  * 1. `#askOwners` asks the list's owners for a *page* of changed items, and chooses one owner.
  * 2. `#applyAnswer` hands that page to the *reader*, which is the store's code that watches the
@@ -49,7 +52,11 @@ const followMs = {
 /** The pauses after no owner has answered. */
 const retryBackoff = { firstMs: 50, longestMs: 5000 } as const
 
-/** `store/sync/feed/feed-page.ts` says what the fields mean. */
+/**
+ * One page for the reader. `reset` marks the first page of the whole list. `check` is the owner's
+ * checksum of the list's values, by which the reader can verify its copy. `isOrphaned` says that
+ * the owners may never have received all of the list. `store/sync/feed/feed-page.ts` has more.
+ */
 export interface FollowedPage extends Position {
   readonly items: readonly { readonly key: Uint8Array; readonly record: WholeRecord }[]
   readonly reset: boolean
@@ -243,7 +250,8 @@ export class Follower extends Machine<FollowerDependencies> {
   ): Task<OwnersPage | undefined> {
     const hasNewest = (answer: OwnersPage): boolean => resumesFrom(newest, answer)
     // If all owners have answered and none knows the newest state, a disk was replaced or restored.
-    // The reader may then have writes that no owner will ever name again, so it needs a reset.
+    // The reader may then show writes that the owners have lost. No log has a change that would
+    // remove those, so it needs a reset.
     const isNewestStateLost =
       newest !== undefined &&
       this.#owners.areAll(answers.map(({ owner }) => owner)) &&
@@ -350,8 +358,10 @@ export class Follower extends Machine<FollowerDependencies> {
       // the same.
       if (mayLag && this.#owners.inOrder().join() !== owners) return true
       if (mayLag && this.#isTrusted(answer) !== isCurrent) return true
-      // A reader that follows a browser chooses again when a server is back. That server hands its
-      // writes to the browser in any order, so the reader had better ask the server itself.
+      // A reader that follows a browser's replica chooses again when a server is back. The server
+      // may have writes that the browser lacks, and hands them over in any order. Through the
+      // browser, the reader could see a later write before an earlier one. So it asks the server
+      // directly.
       return !this.dependencies.routing.isDurable(owner) && this.#owners.connectedServers > servers
     }
     while (!this.#mustAsk && this.nowMs < renewAtMs && this.#owners.has(owner)) {
@@ -366,9 +376,10 @@ export class Follower extends Machine<FollowerDependencies> {
         isWhole(record) ? [{ key, record }] : []
       )
       const lacksValues = items.length < live.items.length
-      // If this page begins after `version`, the page before it was lost, perhaps long ago. The
-      // reader is told that it is not current, because a read of its own may bring it writes that
-      // are newer than the lost page.
+      // If this page begins after `version`, the page before it was lost, perhaps long ago. Until
+      // it has caught up, the reader is told that it is not current. A get of its own may meanwhile
+      // bring it writes that are newer than the lost page, and it must not take the rest of its
+      // list for equally fresh.
       if (live.state !== undefined && live.after > version && isCurrent) yield* this.#deliver({})
       if (live.state === undefined || live.after > version || lacksValues) return
       version = live.version

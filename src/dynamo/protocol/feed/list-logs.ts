@@ -1,11 +1,15 @@
 /**
- * The change logs from which an owner resumes change feeds. A list has a log only if a reader has
- * asked for it lately, so writes to other lists cost nothing more. Each change of an item adds a
- * row, in the same commit. A log also has a metadata row, its *head* (`log-rows.ts`), and the
- * list's running hashes and counts, its *tally* (`list-tally.ts`).
+ * A reader that has been away asks an owner what has changed in a list since. The owner answers
+ * from the list's *change log* (`feed-server.ts`), which this file keeps. A reader is said to
+ * *follow* the list. A list has a log only if a reader has asked for it lately, so writes to other
+ * lists cost nothing more. Each change of an item adds a row, in the same commit. A log also has a
+ * metadata row, its *head* (`log-rows.ts`), and the list's running hashes and counts, its *tally*
+ * (`list-tally.ts`).
  *
- * A cursor names a state of the list by an additive hash, `sum` (`list-sums.ts`). If the log lacks
- * a change, that hash is not found, and the reader gets the whole list again (a *reset*).
+ * The reader's cursor names a state of the list by `sum`, which adds up the hashes of all items
+ * (`list-sums.ts`). Each log row says what its change added to that sum, so the owner can compute
+ * all earlier sums. If the log lacks a change, which is called a *hole*, the reader's sum is not
+ * found, and the reader gets the whole list again (a *reset*).
  *
  * Old rows are *truncated*, so a log has about as many rows as its list has items. Tallies are
  * saved for the next run as *trailers*, which follow a partition's Merkle hash in its row.
@@ -170,8 +174,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     // Inserting the log again makes it the most recently followed.
     this.#logs.delete(log.name)
     this.#logs.set(log.name, log)
-    // Writes end in order. So when the head of a new log is written, no change is under way that
-    // the log lacks.
+    // A write that began before the log existed has no log row. Writes become durable in order, so
+    // waiting for the new log's head also waits for all those writes.
     if (known === undefined || this.#clusterMs - log.head.followedMs > headEveryMs)
       yield* this.#saveHead(log, { followedMs: this.#clusterMs })
     if (this.#isDropped(log)) return undefined
@@ -201,10 +205,14 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * The earliest cluster time that a state in this log may be given. It is never before the end of
-   * the last long *break* in logging. Say that during a break an item is created, Ada reads it, and
-   * it is deleted and reaped. The list's hash is as it was, so the hash cannot show this hole in
-   * the log. Only the date can, because reaping takes a whole grace period.
+   * The earliest cluster time at which this owner may claim to have had a state of this log. It is
+   * never before the end of the last long *break*, a time in which no log was kept.
+   *
+   * Say that during a break an item is created, Ada reads it at another owner, and it is deleted
+   * and reaped. The list's hash is as it was before, so the hash cannot show this hole in the log,
+   * and Ada would never hear of the delete. But reaping takes a whole grace period, and
+   * `feed-server.ts` resumes a reader only from a state whose date is close to the reader's. Dating
+   * all states after the break makes Ada get a reset.
    */
   sinceMs(log: ListLog): number {
     this.#detectBreak()
@@ -212,8 +220,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * Counts a write that is coordinated here. True if somebody may be waiting to see it, at any of
-   * the owners: its list has been followed lately, and changes at a human pace.
+   * Counts a write that is coordinated here, and tells the coordinator whether to send it to all
+   * owners at once, without batching. True if somebody may be waiting to see it, at any of the
+   * owners: its list has been followed lately, and changes at a human pace.
    */
   countAwaited(key: Uint8Array): boolean {
     const writes = this.#logOf(key)?.awaitedWrites

@@ -5,10 +5,15 @@
  * 1. The asking peer sends `transfer-query` to the reachable members, again and again (`begin`).
  * 2. A member that gets the query sends the copies that the peer lacks (`answerQueries`).
  * 3. It then replies `transfer-done`: "I have given you all that you own in these rings". The reply
- * names the peers whose copies the member never got itself.
+ *    also names the peers whose copies the member is still waiting for itself, so that the asking
+ *    peer can query them.
  * 4. When all reachable members have replied for the present rings, `completed` is called.
  *
- * A dead member is not waited for; a busy one still answers pings.
+ * A leaving peer owns nothing in the new ring. For it, the reply means that the member has all of
+ * the leaving peer's copies, and knows that it leaves (`#mustStayForNow`).
+ *
+ * The asking peer pings each member that it waits for. A dead member fails the ping, and is
+ * skipped. A member that is only busy still answers it, and is waited for.
  *
  * During a rebalancing a peer has two *rings*, the old and the new, and `rings` in a message is the
  * digest of both. A *gap* is an owned partition whose copies may not all have arrived (`gaps.ts`).
@@ -68,7 +73,10 @@ interface IncomingQuery {
    * changes when its first download ends (`../serverless/first-sync.ts`).
    */
   origin?: string
-  /** Records that the asking peer has this peer's writes from before the query. */
+  /**
+   * Called with the reply. It tells `unshared`, which tracks the writes that exist only on this
+   * device, that the asking peer has all writes from before the query.
+   */
   markShared?: () => void
 }
 
@@ -100,8 +108,9 @@ export class Completion extends Machine<CompletionDependencies> {
     if (known?.rings !== rings || known.refill !== refill)
       this.#incomingQueries.set(from, { rings, refill })
     this.answerQueries()
-    // A full replica repeats its query as soon as another donor has finished
-    // (`../serverless/catch-up.ts`).
+    // A full replica takes its copies from one member at a time, and tells the others to try later.
+    // It repeats its query when that member has finished (`../serverless/catch-up.ts`), so this
+    // peer compares again at once, without waiting for its backoff.
     if (isFullyReplicated(this.dependencies.routing.ring()))
       this.dependencies.sender.compareNow(from)
   }
@@ -143,8 +152,9 @@ export class Completion extends Machine<CompletionDependencies> {
   }
 
   /**
-   * Begins to send a querying peer what it lacks. That begins again in a new pass, and when this
-   * peer's own first download has ended meanwhile, because the reply vouches for those copies too.
+   * Begins to send a querying peer what it lacks. The sending begins anew in two cases. A new
+   * rebalancing pass has stopped the transfers of the old one. Or this peer's own first download
+   * has ended meanwhile, and the reply will claim that the downloaded copies were given too.
    */
   #sendMissingCopies(peer: PeerId, query: IncomingQuery): void {
     const { transfer, firstSync, unshared } = this.dependencies
@@ -155,8 +165,9 @@ export class Completion extends Machine<CompletionDependencies> {
   }
 
   /**
-   * The reply lets a leaving peer go. So it waits until that peer's status is durable here, and
-   * that peer has given this peer everything.
+   * True if `peer` is leaving, and must not get its reply yet, because the reply lets it shut down.
+   * The reply waits until that peer's `leaving` status is on this peer's disk, and until this peer
+   * expects no more copies from it.
    */
   #mustStayForNow(peer: PeerId): boolean {
     const { membership, gaps } = this.dependencies

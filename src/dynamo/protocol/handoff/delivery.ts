@@ -1,6 +1,8 @@
 /**
- * Streams the copies that a Merkle exchange found missing to their target, straight from their
- * rows. A *slice* is the batch of one message, and a sliding window limits the slices in flight.
+ * Sends another peer, the *target*, the copies that a Merkle exchange has found missing there.
+ * `sender.ts` makes one `Delivery` for each target, and feeds it the keys. The copies are read
+ * straight from their storage rows. A *slice* is the batch of one message, and a sliding window
+ * limits the slices in flight.
  *
  * A copy that the target stores at once needs no hint, so this peer writes nothing for it. Every
  * other copy gets a hint, and `hinted-handoff.ts` delivers it: one that is large or unreadable, one

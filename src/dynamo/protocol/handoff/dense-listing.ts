@@ -1,7 +1,8 @@
 /**
- * Lists the keys of many index ranges by one scan over them and the gaps between them (a merge
- * join). When a transfer goes on after a break, every second key may be missing, and a scan for
- * each would cost far more than the rows that are passed over.
+ * Lists the keys of many small ranges of the key index with a single scan, which also reads and
+ * skips the rows between the ranges (a merge join). When a transfer goes on after a break, every
+ * second key may be missing, and a scan for each would cost far more than the rows that are passed
+ * over.
  *
  * `sender.ts` is the caller. Its ranges are the parts of the key index in which a Merkle exchange
  * has found that the target differs.
@@ -31,7 +32,9 @@ export function* listDensely(io: Io, ranges: MissingRange[]): Task<readonly Miss
   let nextRow = 0
   let covered = 0
   for (const range of ranges) {
-    // The ranges of one comparison ascend. Those of the next one may lie behind this page.
+    // The ranges from one Merkle exchange are in ascending order, but those from the next exchange
+    // start over. So the loop stops at a range that begins before the position reached, and also at
+    // one that begins after the end of this page.
     if (isBefore(range.after, reached) || !isBefore(range.after, pageEnd)) break
     for (let row = rows[nextRow]; row && isBefore(row.key, range.before); row = rows[++nextRow]) {
       const isInRange = isBefore(range.after, row.key)

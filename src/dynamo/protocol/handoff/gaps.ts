@@ -3,9 +3,14 @@
  * another peer may hold copies of it that have not arrived. Until they do, acknowledged writes may
  * be missing here, so this peer's "not found" does not count.
  *
- * The *sources* of a gap are the partition's other owners, current and former. Each is queried
- * until it replies `transfer-done` (`completion.ts`). An unreachable source is awaited until it is
- * back or gone for good; `#awaitedSources` has the exceptions.
+ * Say that Dee joins, and takes Cy's place beside Ada and Ben. She has a gap in that partition,
+ * whose *sources* are its other owners, current and former: Ada, Ben and Cy. She queries each
+ * source until it has *handed over* its copies and replied `transfer-done` (`completion.ts`). Cy
+ * may have a gap himself, because he joined just before and still waits for Eve. His reply then
+ * names Eve, and she becomes Dee's source too. The gap closes when no source is left.
+ *
+ * An unreachable source is awaited until it is back or gone for good. `#awaitedSources` has the
+ * exceptions.
  *
  * During a ring change there are two rings: the *serving* one, and the *next* one. A *durable* peer
  * is a server, and any other peer is called a *tab*.
@@ -35,6 +40,10 @@ export interface GapsDependencies {
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'isAwaited'>
   readonly neighbourhood: Pick<Neighbourhood, 'isGone' | 'isAlone' | 'ringOf'>
   readonly index: Pick<KeyIndex, 'isSurelyEmpty'>
+  /**
+   * `heldBy` records that `peer` holds all of this peer's copies of these partitions. After a long
+   * absence, this peer may discard its old copies only where such an owner can refill them.
+   */
   readonly absence: { heldBy(peer: PeerId, partitions: readonly number[]): void }
 }
 
@@ -50,8 +59,8 @@ export class Gaps extends Machine<GapsDependencies> {
    */
   readonly #handedOver = new Map<number, boolean>()
   /**
-   * The partitions that were empty here when their gap began. Their other owners have sent, or also
-   * got, every copy that has arrived since.
+   * The partitions that were empty here when their gap began. Every copy that has arrived since was
+   * either sent by another owner, or written to the other owners too. So nothing is only here.
    */
   readonly #initiallyEmpty = new Set<number>()
   /**
@@ -68,8 +77,10 @@ export class Gaps extends Machine<GapsDependencies> {
   #changedAtMs = Number.NEGATIVE_INFINITY
 
   /**
-   * True for an owner in either ring. Not for a joining peer that has compared no view: its ring
-   * may be wrong. One that has met nobody even takes itself for the whole cluster.
+   * True if this peer may answer as an owner of the partition, which it owns in either ring. A
+   * joining peer may not until it has exchanged views with a member, because its ring may be wrong.
+   * If it has met nobody, its ring even makes it the owner of everything. The exception is a
+   * joining peer that is the only member left in its view, and has no connection.
    */
   isOwner(partition: number): boolean {
     const { routing, neighbourhood, detector, membership } = this.dependencies
@@ -115,8 +126,9 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   /**
-   * Opens a gap in every owned partition. Gaps are not stored, so that is needed after a restart or
-   * a rollback. A new peer knows no other owner, and gets none.
+   * Opens a gap in every owned partition. Gaps are not stored, so that is needed after a restart in
+   * the middle of a rebalancing. It is also needed after a *rollback*, when this peer's storage
+   * turns out to be an older copy. A new peer knows no other owner, and gets none.
    */
   doubtAll(reason: 'restart' | 'rollback'): void {
     const { routing } = this.dependencies
@@ -204,7 +216,8 @@ export class Gaps extends Machine<GapsDependencies> {
     this.#finishedSources.set(from, rings)
     const { routing } = this.dependencies
     if (rings !== digestOfBoth(routing.rings())) return
-    // A tab that is gone for good adds nothing to a durable peer's copies; see `#awaitedSources`.
+    // If the sender is a server, a tab that it names and that is gone for good does not become a
+    // source. The server has that tab's writes, as far as anybody does; see `#awaitedSources`.
     const isClosedTab = (peer: PeerId): boolean =>
       routing.isDurable(from) && !routing.isDurable(peer) && !this.#mayGive(peer)
     const newSources = lacking.filter(
@@ -213,6 +226,8 @@ export class Gaps extends Machine<GapsDependencies> {
     )
     const heldBySender: number[] = []
     for (const partition of routing.ring().partitionsOf(routing.self)) {
+      // The sender stops being a source. If it was an owner and waits for nobody itself, the
+      // partition counts as handed over in full. If it does wait for others, they replace it.
       const sources = this.#sourcesByPartition.get(partition)
       const wasOwner = sources?.get(from) === true
       const wasSource = sources?.delete(from) === true
@@ -265,9 +280,9 @@ export class Gaps extends Machine<GapsDependencies> {
 
   /**
    * Stops waiting for absent tabs in the gaps of a server's restart, since a durable owner has
-   * their writes. It does not wait for such an owner to hand the partition over in full first.
-   * After a restart of all servers none could do so, because each would still wait for the same
-   * tabs.
+   * their writes. Other gaps skip absent tabs only once a server has handed the partition over in
+   * full. That would not work here. After a restart of all servers, each would be waiting for the
+   * same tabs, so none could report a full handover to the others.
    */
   #skipClosedTabs(): void {
     const { routing, detector } = this.dependencies
@@ -312,8 +327,8 @@ export class Gaps extends Machine<GapsDependencies> {
     // An absent tab, owner or not, is not awaited once a durable peer has handed over in full. That
     // peer has the tab's writes, except those made while no durable peer was reachable.
     const isClosedTab = (peer: PeerId): boolean => isHandedOverByServer && !routing.isDurable(peer)
-    // A quorum write is at two owners. So one absent owner is not awaited once all others have
-    // handed over.
+    // An acknowledged quorum write is on at least two owners. So if all owners but one have handed
+    // over, each such write has arrived, and the last owner is not awaited while it is absent.
     const ownersLeft = sources.filter(([peer, wasOwner]) => wasOwner && !isClosedTab(peer)).length
     const isDispensable = (peer: PeerId): boolean =>
       isClosedTab(peer) || (owners.includes(peer) && ownersLeft <= 1)

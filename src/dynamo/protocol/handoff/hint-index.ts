@@ -1,7 +1,12 @@
 /**
  * The in-memory index of hinted handoff, by target and key. A hint says that this peer *owes* its
- * copy of a key to the target: it has yet to deliver it. A change counts as soon as its row is on
- * the way to the disk, and is undone if that write fails.
+ * copy of a key to the target: it has yet to deliver it. `hinted-handoff.ts` extends this class,
+ * and does the delivering.
+ *
+ * A hint is also a storage row, which is written in one batch with the record of its key. So
+ * `store` and `remove` only return the row's operation, and the caller adds it to that batch. The
+ * index changes at once. `written` reports the end of the batch, and undoes the change if it has
+ * failed.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
@@ -78,7 +83,10 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
     return this.targets.size > 0 && this.#targetsByKey.has(toMapKey(key))
   }
 
-  /** True if the target's hints may grow by `moreBytes`, for a hint that is not essential. */
+  /**
+   * True if the target's hints may grow by `moreBytes`. It is asked only for a hint that can be
+   * left out or put off, because this peer keeps the copy anyway.
+   */
   hasCapacity(target: PeerId, moreBytes: number = hintRowBytes): boolean {
     const usedBytes = this.targets.get(target)?.bytes ?? 0
     return usedBytes + moreBytes <= this.bytesMax && this.count(target) < optionalHintsMax

@@ -4,12 +4,17 @@
  *
  * A hint is an obligation, not a second copy: "give my copy of this key to that owner". It is
  * written in one batch with the record, and dropped once the owner has the current copy on its
- * disk. If this peer is no owner, the copy goes with its last hint. A hint whose target has lost
- * the key is replaced by hints for the current owners.
+ * disk. If this peer is no owner, it deletes its copy together with the last hint. After a ring
+ * change, a hint's target may no longer own the key. Such a *stray* hint is replaced by hints for
+ * the current owners.
  *
  * A large copy is first offered without its values. The target replies with what it holds, and gets
  * the rest one part at a time. A hint's `held` remembers that reply: the target's record, or
  * `'some-version'` if the target probably has one, or `undefined` if nothing is known.
+ *
+ * `pump` starts one delivery loop for each target (`#deliverAll`). The loop picks a batch
+ * (`#nextBatch`), sends it (`#deliver`), and drops the hints of the copies that were stored
+ * (`#dropHint`).
  */
 import { backoffMs } from '../../core/backoff.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -67,8 +72,10 @@ export interface HintedHandoffDependencies {
   readonly replica: Replica
   readonly values: ValueReader
   readonly firstSync: Pick<FirstSync, 'told'>
+  /** Shares the limit of hints fairly among the peers that send writes. */
   readonly reserves: Reserves
   readonly admission: AdmissionControl
+  /** `missedBy` records that an owner may lack a write of this peer for which there is no hint. */
   readonly absence: { missedBy(peer: PeerId): void }
   readonly transfer: { isMoving(key: Uint8Array): boolean }
 }
@@ -231,8 +238,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
         // `pump` starts the delivery again when the target is back.
         if (result === 'silent' && !this.dependencies.routing.isReachable(target)) return
         if (result === 'refused') {
-          // The pause grows only once every hint has been offered. Otherwise a thousand refused
-          // hints would hold back one that the target would accept.
+          // The pause grows only once every hint has been offered. A batch with a new hint resets
+          // it. Otherwise a thousand hints that the target refuses would make the pauses ever
+          // longer, and hold back one behind them that the target would accept.
           if (!isRetry) refusals = 1
           yield* this.#pauseAfterRefusal(target, refusals++)
         } else if (result !== 'ok') yield* this.io.sleep(pauseMs[result])
@@ -258,7 +266,8 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     let bytes = 0
     for (const hint of this.targets.get(target)?.hints.values() ?? []) {
       if (this.#dropping.has(hint)) continue
-      // A target that takes nothing is offered a refused hint only at the head of a batch.
+      // While the target refuses everything, a batch has at most one hint that was refused before.
+      // That leaves the rest of the batch for hints that have not been tried.
       if (isRefusing && owed.length > 0 && this.#refused.has(hint)) continue
       if (this.#awaitsTransfer(target, hint)) {
         this.#laterPump.by(this.nowMs + inFlight.checkMs)
@@ -271,8 +280,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
         (owed.length + strays.length > 0 && bytes > handoffBytesMax)
       if (isBatchFull) break
       const owners = this.#ownersOwed(hint.key)
-      // A peer that is back from a long absence (`absence/rejoin.ts`) keeps its hints as they are:
-      // it may be the only owner now, and would discard an unhinted copy.
+      // A *closed* peer, which is back from a long absence (`absence/rejoin.ts`), replaces no stray
+      // hints. It may be the key's only owner now, so the copy would be left without any hint. It
+      // may then discard its old copies that have no hint, and would lose this one.
       const isStray = owners.length > 0 && !owners.includes(target) && !routing.isClosed()
       if (isStray) strays.push(hint)
       else if (routing.isReachable(target)) owed.push(hint)

@@ -1,6 +1,6 @@
 /**
- * Counts what a peer sends and receives during a rebalancing, and reports it.
- * `machine/move-progress.ts` says what the counts mean.
+ * Counts what a peer sends and receives during a rebalancing, and reports it. The counts are only
+ * for display, as a progress bar of partitions and bytes (`machine/move-progress.ts`).
  *
  * There is one tally for each direction: `give` for what this peer sends, and `take` for what it
  * receives. A partition is first `planned`, its records are then `moved`, and at last it is
@@ -25,8 +25,9 @@ class Tally {
   bytesMoved = 0
 
   /**
-   * Returns the progress. The bytes of the remaining partitions are estimated from those that were
-   * compared.
+   * Returns the progress. Only the number of records is known of the remaining partitions, so their
+   * bytes are estimated from the bytes for each record that the finished partitions have needed.
+   * `bytesUnderWay` were counted as moved, but still wait as hints, and so are not done.
    */
   count(bytesUnderWay: number): MoveCount {
     const { partitionsDone, bytesMoved } = this

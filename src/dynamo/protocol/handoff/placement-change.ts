@@ -1,7 +1,11 @@
 /**
- * Moves a server to a new *placement*, which is its weight and zone, as a join would. Its member
- * record names both placements. So the serving ring stays as it was, while the *pending owners*,
- * which gain partitions in the next ring, receive the copies that they lack (their *gaps*).
+ * Changes a running server's *placement*, which is its weight and zone, after an operator has
+ * configured another. That gives partitions new owners, so it is done in two phases, like a join.
+ *
+ * First the server's member record names both placements. The serving ring goes by the `former`
+ * one, and so stays as it was. The next ring goes by the new one. Meanwhile the *pending owners*,
+ * which gain partitions in the next ring, receive the copies that they lack (their *gaps*). Then
+ * the server drops the former placement from its record, and the two rings are the same again.
  *
  * A new zone also moves partitions between other servers. So the server polls all pending owners,
  * and gives up its former placement when none of them is still receiving. To give it up too early

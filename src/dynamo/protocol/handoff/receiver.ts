@@ -26,6 +26,7 @@ export interface ReceiverDependencies {
   readonly routing: Routing
   readonly gate: Gate
   readonly rights: Rights
+  /** Reserves a slot for an item in a list whose size a client's ticket limits. */
   readonly listSizes: ListPlaces
   readonly operations: ReplicaOperations
   readonly firstSync: Pick<FirstSync, 'unstoredRows' | 'receiving'>
@@ -96,8 +97,8 @@ function admit(
   const { routing, rights, listSizes } = dependencies
   const { key, record, partition } = offer
   if (!rights.mayHandOff(from, offer)) return done('refused')
-  // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely
-  // on each other and both drop it.
+  // The sender may drop its copy once it is acknowledged, so only an owner accepts one. Otherwise
+  // Ada and Ben, who see different rings, could each hand the copy to the other, and both drop it.
   if (!routing.ring().isOwner(routing.self, partition)) return done('refused')
   const itemsMax = record.siblings.some(({ value }) => value !== undefined)
     ? rights.itemsMax(from, key)
@@ -121,7 +122,9 @@ function store(
 ): void {
   const { routing, operations, hints, gate, firstSync } = dependencies
   const isMember = gate.isMember(from)
-  // An owner that offers an older version must be sent the newer one.
+  // A sender offers a copy without its values when it knows that this peer has another version. If
+  // that sender is an owner and the merged record differs from its offer, it lacks something. So it
+  // gets a hint, and is sent the merged record.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) &&
     ownersOf(routing, key).includes(from) &&

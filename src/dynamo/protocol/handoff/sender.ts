@@ -2,13 +2,13 @@
  * The sending side of a partition transfer. It runs after a ring change, for a peer that has lost or
  * discarded its disk, and for anti-entropy. For each target, a partition goes through these states:
  *
- * | state     | what happens                                                                   |
- * | --------- | ------------------------------------------------------------------------------ |
- * | owed      | The partition waits until it is due, and until its Merkle tree is loaded.      |
- * | compared  | A Merkle exchange with the target finds the subtrees that differ.              |
- * | listed    | A range scan of the key index finds the keys in each of those subtrees.        |
- * | delivered | `delivery.ts` sends their copies, and stores a hint for each that is refused.  |
- * | confirmed | The target has every copy, or durable hints make sure that it will get them.   |
+ * | state     | what happens                                                                   | |
+ * --------- | ------------------------------------------------------------------------------ | |
+ * owed      | The partition waits until it is due, and until its Merkle tree is loaded.      | |
+ * compared  | A Merkle exchange with the target finds the subtrees that differ.              | |
+ * listed    | A range scan of the key index finds the keys in each of those subtrees.        | |
+ * delivered | `delivery.ts` sends their copies, and stores a hint for each that is refused.  | |
+ * confirmed | The target has every copy, or durable hints make sure that it will get them.   |
  *
  * These states are kept only in memory. After a crash or another ring change, the transfer starts
  * again. That is cheap, because the Merkle exchange skips whatever has already arrived.
@@ -66,7 +66,8 @@ const scansMax = 16
  */
 const inKeyOrder = { keysMax: 65_536, denseRangesMin: 256 } as const
 /**
- * One comparison has at most this share of all partitions, so that several senders divide the work.
+ * One comparison has at most this share of all partitions. The target takes each partition from the
+ * first sender that compares it, so small comparisons let several senders divide the work.
  */
 const comparedShare = 1 / 8
 
@@ -202,7 +203,8 @@ class Handover extends Machine<SenderDependencies> {
 
   *run(): Task {
     while (this.partitions.size + this.#ranges.length > 0 && !this.isStopped) {
-      // Ranges that `give` has queued go first. They need no comparison, and confirm no partition.
+      // Ranges that `give` has queued go first. Its caller has compared them already. They are only
+      // parts of partitions, so their delivery confirms no partition.
       const compared = this.#ranges.length > 0 ? [] : yield* this.#compareNext()
       yield* this.#deliverMissing()
       for (const [partition, sum] of compared ?? [])

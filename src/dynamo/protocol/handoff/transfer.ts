@@ -14,7 +14,8 @@
  *
  * A *pass* has these steps: `#plan` finds the owed partitions, `sender.ts` sends them, `confirmed`
  * collects the owners' answers, `#dropConfirmed` deletes the copies, and `#endPassIfDone` settles
- * the ring. `gaps` is the receiving side, and `moves` only reports progress.
+ * the ring. Among the dependencies, `gaps` tracks what this peer has yet to receive, `completion`
+ * answers the peers that wait for their copies, and `moves` only reports progress.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -68,8 +69,8 @@ export class Transfer extends Machine<TransferDependencies> {
   /** True until the pass has ended. */
   isRunning = false
   /**
-   * True after the start of a departure that may be taken back. No copy is dropped for the rest of
-   * the run.
+   * True once this peer has begun to leave the cluster in a way that may still be cancelled. No
+   * copy is dropped for the rest of the run.
    */
   keepsCopies = false
   /** The digest of the last settled ring. It is empty while no ring is settled. */
@@ -216,8 +217,9 @@ export class Transfer extends Machine<TransferDependencies> {
     owed.hashes.push(hash)
     if (owed.waiting.size > 0) return
     this.pass.owed.delete(partition)
-    // Ownership is decided by the rings that the pass began with: a write that this peer accepted
-    // as an owner in those may not be durable yet.
+    // Ownership is decided by the rings that the pass began with. If this peer was an owner in
+    // those, it may have accepted a write that is not durable yet, and so was not part of the
+    // comparison. Its copies then stay until the next pass.
     const isOwner = rings !== undefined && ownersInBoth(rings, partition).includes(routing.self)
     if (isOwner || index.isSurelyEmpty(partition)) return this.#endPassIfDone()
     const isUnchanged = owed.hashes.every(each => equalHashes(each, index.merkleHashOf(partition)))
@@ -233,8 +235,9 @@ export class Transfer extends Machine<TransferDependencies> {
 
   /**
    * Call when an absent owner keeps the pass from ending. If the serving ring has changed since the
-   * pass began, it is restarted now. This peer may have been a serving owner then, and so kept
-   * copies that the other owners have confirmed. Only the next pass drops those.
+   * pass began, the pass is restarted now instead of at its end. This peer may have been a serving
+   * owner when the pass began, and so has kept copies that the other owners have confirmed. Only
+   * the next pass drops those, and they should not wait for the absent owner.
    */
   stalled(): void {
     if (this.pass.isOutdated) this.restart()
@@ -332,10 +335,11 @@ export class Transfer extends Machine<TransferDependencies> {
   }
 
   /**
-   * Stores the settled ring's digest. Until an old digest is surely deleted, every batch that
-   * changes a copy deletes that digest too. Otherwise a crash could keep both the changed copy and
-   * the old digest. If that ring came back, the next start would take it for settled, and make no
-   * pass.
+   * Stores the settled ring's digest. An empty digest deletes the row. That deletion may fail, so
+   * until it is durable, every batch that changes a copy repeats it. Otherwise this could happen:
+   * ring A is settled, the ring changes to B, and this peer stores copies that it owns only in B.
+   * It crashes with A's digest still on disk, and the ring changes back to A. The next start would
+   * take A for settled, and never hand those copies over.
    */
   #writeDigest(digest: string): void {
     const { replica } = this.dependencies

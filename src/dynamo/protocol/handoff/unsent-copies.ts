@@ -30,8 +30,8 @@ interface UnsentDependencies extends Pick<
 
 export class UnsentCopies extends Machine<UnsentDependencies> {
   /**
-   * Yields the keys in `scope` that have a hint for each durable owner, and whether one of those
-   * owners is reachable.
+   * Yields the keys that no server has yet, which are those with a hint for each durable owner.
+   * Each comes with whether one of those owners is reachable. `scope` chooses the keys of interest.
    */
   *hinted(
     servers: readonly PeerId[],
@@ -63,8 +63,9 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
       const partition = partitionOfKey(ring, key)
       const others = otherOwners[partition] ?? []
       const hasHintFor = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
-      // A hint for a former owner has not been readdressed yet, and says nothing about the current
-      // ones.
+      // The key is only here if each owner that has the partition also has a hint for it. Or else
+      // all its hints are for former owners, and have yet to be replaced. Nothing is known then of
+      // the current owners, so the key counts as only here too.
       return (
         others.length > 0 && (others.every(hasHintFor) || !ring.owners(partition).some(hasHintFor))
       )

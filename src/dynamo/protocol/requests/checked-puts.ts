@@ -4,12 +4,12 @@
  * change event, for a history or a hook. That event is a *companion*: a second put in the same
  * commit.
  *
- * Both compare the key's record before and after the write, in the step that gives the write its
- * dot. But a client's value contains the edits that it has seen. Say that Ada edits a field which
- * Ben may not change, and Ben then edits another field of that value. A coordinator that lacks
- * Ada's edit would take it for Ben's, and refuse him. So before a verdict counts, the coordinator
- * reads from a majority of the owners, and tries again. If Ben has seen more than those have, it
- * reads from all.
+ * Both compare the key's record before and after the write, at the moment when the write gets its
+ * dot. But a client sends a whole value, which also contains the edits of others that it has seen.
+ * Say that Ada edits a field which Ben may not change, and Ben then edits another field of that
+ * value. A coordinator that lacks Ada's edit would take it for Ben's, and refuse him. So before a
+ * refusal counts, the coordinator reads the key from a majority of the owners, and validates again.
+ * If Ben's context still has writes that this read lacks, it reads from all owners.
  *
  * The change event of Ben's write must not attribute Ada's edit to him either, so that read is also
  * made for a change event. If the read fails, the write goes on without it.
@@ -102,6 +102,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const { writeCheck } = this.dependencies
     const validator = grants && writeCheck.validator
     const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
+    // A *label* is a grant that only the application's validator understands. A server without a
+    // validator cannot check such a write, so it tells the client to try again later.
     if (validator === undefined && grants !== undefined && hasLabels(grants))
       reply(this.#answerOf(noValidatorVerdict))
     else if (validator !== undefined || capture !== undefined) {
@@ -175,6 +177,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     }
     // Then the validator.
     if (validator === undefined || grants === undefined) return true
+    // `mayLag` is true if only the local copy was seen, and other owners may have more. The lines
+    // after the validator's call decide how wide a read must be before a refusal counts.
     const mayLag = read === noRead && !isAlone
     // Large values have rows of their own, and only a read brings them.
     if (!isWhole(before)) attempt.verdict = noQuorumVerdict
@@ -194,8 +198,11 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // The status `rejected` means that `#admits` has returned false.
     if (answer.status !== 'rejected') return reply(answer)
     if (attempt.needsReadForCapture) return this.#readForCapture(call, this.#quorumOf(owners))
-    // The first attempt of a retry may still be reading here, or be stored at other owners. A write
-    // must not be validated against its own result, so the client is told to try again later.
+    // Two cases show that this put is a retry. Without a verdict, the rejection was not this
+    // attempt's own: the put was joined to an earlier attempt that is still under way here. Or the
+    // read has found the write at other owners. The validator would then compare the write with its
+    // own result, and might refuse what is stored already. So the client is told to try again
+    // later.
     const isRetry = verdict === undefined || writeOf(read.record, put.request) !== undefined
     if (isRetry) return reply({ ...nothingWritten, status: 'overloaded' })
     if (ownersToRead > read.owners) return this.#readAndCoordinate(call, ownersToRead)

@@ -74,8 +74,9 @@ function usualCoordinator(
   // saves a hop if that server is an owner and coordinates the put.
   const isGateway = (owner: PeerId): boolean =>
     gate.isClient && !neighbourhood.isBehindGateway(owner)
-  // A put of an ordered backlog goes to the coordinator that keeps that order (`via`). The next
-  // choice is the owner to which this tab's stream of puts goes.
+  // A device that sends its queued offline writes needs them kept in order, which only a single
+  // coordinator can do. Such a put names that coordinator in `via`. The next choice is the owner to
+  // which this tab's stream of puts goes.
   const preferred =
     order?.via ??
     affinity?.preferred(io.now.ms, key, puts.size > 1) ??

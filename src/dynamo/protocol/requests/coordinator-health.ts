@@ -74,8 +74,9 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
   }
 
   /**
-   * Returns the first candidate that is not avoided, or else the one that was in a quorum last. One
-   * hiccup can open the breakers of all owners, and the sick one must not get the puts back then.
+   * Returns the first candidate that is not avoided, or else the one that was in a quorum last. Say
+   * that Ada's disk is slow, and a network hiccup then makes the healthy Ben late too. Both are
+   * avoided. The puts should go to Ben, whose acknowledgements have made quorums lately.
    */
   bestOf(candidates: readonly PeerId[], owners: readonly PeerId[]): PeerId | undefined {
     const lastInQuorumMs = (peer: PeerId): number =>
@@ -138,7 +139,9 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
     this.io.count('coordinator.avoided')
   }
 
-  /** Forgets all measurements, which were those of another route. */
+  /**
+   * Forgets all measurements. Call it when the network route has changed, as with a new gateway.
+   */
   forget(): void {
     this.#peers = new RecentMap(membersMax)
   }

@@ -2,9 +2,11 @@
  * Coordinates a get (the paper, section 4.5): merges the copies of a read quorum, answers, waits
  * for the other replies, and then starts read repair.
  *
- * One owner is asked for the values: this peer, or the fastest. The others send digests: the
- * context and the dots. Values that are still missing then, as all of a large record are, are
- * fetched one message at a time and each from one peer.
+ * One owner is asked for the values: this peer, or the fastest. The others send *digests*, which
+ * are their records with only the sizes of the values. If the merged record then has a sibling
+ * whose value nobody has sent, that value is fetched in a second step. That happens when the first
+ * owner was stale, and always for a large record. The values are fetched one message at a time,
+ * each from one peer.
  *
  * The base class `QuorumRead` asks the peers and counts their replies. A *dot* is the id of one
  * sibling, and the *holders* of a sibling are the peers whose replies list it.
@@ -152,8 +154,9 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   /**
-   * Gives up on a value that only one peer has, so that it cannot hold up the read by never sending
-   * it. That happens late in the read, and only if R other owners have answered.
+   * Gives up on a value that only one peer has. Otherwise a faulty peer could block every read of
+   * the key, by listing a sibling and never sending its value. The peer's whole reply is then
+   * ignored. That happens only late in the read, and only if R other owners have answered.
    */
   #tryGiveUpOn(dot: Dot): boolean {
     const lateMs = this.startedMs + (this.deadlineMs - this.startedMs) * timeoutShare
@@ -169,8 +172,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   /**
-   * Merges anew from the latest reply of each peer. What a withdrawn value had superseded is
-   * current again.
+   * Merges anew from the latest reply of each peer. If a reply was dropped or replaced, the
+   * siblings that it had superseded count again.
    */
   #mergeAgain(): void {
     const rest = [...this.#copies.values()].reduce<StoredRecord>(

@@ -1,7 +1,10 @@
 /**
  * Load shedding: a server refuses a write that its disk cannot store before the caller's deadline.
  * Otherwise the disk would spend all its time on writes whose callers have given up, and the ring
- * would stay down after the overload has ended. `README.md` has the other defences.
+ * would stay down after the overload has ended. The folder's `README.md` has the other defences. A
+ * write is a *put*, which this server would coordinate, or a *copy*, which another coordinator
+ * sends it. The *backlog* is the time that the disk needs for the writes that it has been given
+ * already.
  *
  * | state      | when                                  | a put is taken if the disk's backlog is |
  * | ---------- | ------------------------------------- | --------------------------------------- |
@@ -9,8 +12,9 @@
  * | backlogged | the oldest open write has             | shorter than the put's timeout          |
  * | overloaded | a backlog has just exceeded a timeout | shorter than a part of that timeout     |
  *
- * So a batch that fits into its timeout is stored whole. But in a lasting overload the queue would
- * stay at the very limit, where most writes just miss their deadline. The last state prevents that.
+ * The second state lets a burst of writes be stored whole, if it fits into its timeout. But in a
+ * lasting overload that rule would keep the backlog just at the timeout, where most writes narrowly
+ * miss their deadline. The third state prevents that, by keeping the backlog shorter.
  *
  * A browser sheds nothing: its disk is the only place for its user's writes.
  */

@@ -36,8 +36,9 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
   /** Cluster time of the latest put. */
   lastMs = 0
   /**
-   * True after a failed write. The next write is then stored here before it is replicated. So if
-   * this disk refuses it, it is unknown elsewhere, and another peer can coordinate.
+   * True after a failed write. Normally a write is sent to the replicas while it is stored here.
+   * After a failure, the next write is stored here first. If the disk refuses that one too, no
+   * other peer has got it, and the caller can safely go to another coordinator.
    */
   hasDiskFailed = false
   readonly #byName = new InFlightMap<string, PutCoordinator>()
@@ -56,9 +57,10 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
   }
 
   /**
-   * Coordinates a put of a caller at `from`. A retry gets the answer of the first attempt. If it
-   * needs another quorum, it runs by itself: it finds the same dot, and counts its own
-   * acknowledgements.
+   * Coordinates a put of a caller at `from`. A retry gets the answer of the first attempt. But a
+   * retry may need more acknowledgements than that attempt has collected, or another number than it
+   * still waits for. It then gets a `PutCoordinator` of its own, which finds the write's existing
+   * dot, and collects acknowledgements for it.
    */
   start(
     from: PeerId,

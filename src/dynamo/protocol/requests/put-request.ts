@@ -11,8 +11,11 @@
  * A silent coordinator may or may not have written. The next one gets the same request id, so the
  * write counts and is shown once.
  *
- * A put carries a *patience*: a coordinator *declines* the put if it does not expect to store it in
- * that time. A *pipelined* put names earlier puts that it must follow (`put-sequencer.ts`).
+ * A put carries a *patience*, in milliseconds. A coordinator whose disk is slower than that
+ * *declines* the put, so that another owner can take it at once. `health` measures the
+ * coordinators, and says which are *avoided* for having been slow lately. A *pipelined* put was
+ * sent without waiting for earlier puts of its device, and names those that it must follow
+ * (`put-sequencer.ts`).
  *
  * `hedges` and `failovers` are token budgets: each put earns a little, and each extra attempt takes
  * a token. So retries cannot multiply an overload.
@@ -104,7 +107,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   readonly #tried = new Set<PeerId>()
   /** The coordinators whose connection ended before they answered. */
   #disconnected: readonly PeerId[] = none
-  /** The coordinators that have called the put expired. Each gets it once more. */
+  /**
+   * The coordinators that have answered `expired`: by their clock, the put arrived after its
+   * deadline. This peer may have misjudged that clock, so each gets the put once more.
+   */
   #answeredExpired: readonly PeerId[] = none
   /** The attempts at other peers that have no answer yet. */
   #attempts: Attempt[] = []
@@ -224,9 +230,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   /** Stops waiting. A write that has begun goes on. */
   end(): void {
-    // If a copy of the put may still turn up, `announceStray` tells the owners to remember its
-    // request id. That includes an earlier attempt by a page that was closed before it could tell
-    // them.
+    // An attempt that has no answer may still reach an owner much later, and look like a new write
+    // there. So `announceStray` tells the owners to remember the put's request id for longer.
+    // `notHere: 'ever'` marks a put that was sent before, perhaps by a page that was closed before
+    // it could tell them.
     const wasSentBefore = this.put.notHere === 'ever'
     if (this.#isUncertain || this.#state === 'coordinating' || wasSentBefore)
       announceStray(this.dependencies, this.put)
@@ -302,8 +309,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * Picks a coordinator that was not tried. `notHere` rules this peer out, because coordinating
-   * here could give the write a second dot.
+   * Picks a coordinator that was not tried. `notHere` rules this peer out if another coordinator
+   * may have the write already. This peer may be cut off from that one, and would then give the
+   * write a second dot.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { notHere } = this.put
@@ -515,9 +523,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (status === 'declined') return this.#onDeclined(from)
     if (status === 'expired') return this.#onTimer()
     this.#mayHaveWritten ||= mayHaveLeftWrite(answer)
-    // These two refusals are final. Another owner may not have the list's latest items yet, and
-    // would take one too many. A coordinator that rejects a write has asked the other owners
-    // itself.
+    // These two refusals are final, and no second owner is asked. After `list-full`, another owner
+    // may not have the list's latest items yet, and would take one too many. Before `rejected`, the
+    // coordinator has read from the other owners itself.
     if (status === 'list-full' || status === 'rejected') this.#decisiveRefusal = { from, answer }
     // Any refusal also confirms an earlier one that has waited for a second owner's answer.
     if (this.#decisiveRefusal !== undefined) return this.#fail()
@@ -532,8 +540,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * Returns true if a further owner may be asked. Two owners whose disks hang say nothing about the
-   * third.
+   * Returns true if a further owner may be asked after two have answered `overloaded`. Their disks
+   * may just hang, while the third is fine. It costs a token of the failover budget.
    */
   #mayAskLastOwner(): boolean {
     return this.#alternatives().length > 0 && this.dependencies.failovers.take()
@@ -549,7 +557,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (this.#isPipelined || ++this.#declines > this.#owners.length)
       this.#latestRefusal = { status: 'declined', reason: undefined }
     else this.#tried.delete(by)
-    // Those that were asked before this owner are overdue, so the put does not wait for them.
+    // If the owner that declines was the last to be asked, any other open attempt is older, and had
+    // been given up for late. The put does not wait for it.
     if (this.#attempts.length === 0 || by === this.#lastForwardedTo) this.#tryNextCoordinator()
   }
 

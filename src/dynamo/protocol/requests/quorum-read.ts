@@ -4,11 +4,17 @@
  * builds the requests and merges the replies.
  *
  * While a member joins or leaves, there are two rings: the *serving* ring from before the change,
- * and the *next* ring. R owners of each must reply. `#hasReadQuorum` has the whole rule.
+ * and the *next* ring. R owners of each must reply, because a write may have reached only a quorum
+ * of either. `#hasReadQuorum` has the whole rule.
  *
  * Two kinds of reply do not count yet, so their owner is asked again soon. An owner with *gaps* has
- * not received all copies of the partition. An owner that denies being one has another view of the
- * members, so the views are compared too.
+ * not received all copies of the partition, so its "not found" proves nothing. An owner that
+ * answers `not-owner` has another list of the cluster's members, so the two peers also compare
+ * their lists.
+ *
+ * From the base class come the `tally` of the asked peers, `isSettled`, which is true once the
+ * caller has its answer, and `waitUntilMs`. Until that time, about a second after its start, a read
+ * that lacks replies waits for peers to come back.
  */
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -239,7 +245,9 @@ export abstract class QuorumRead<
 
   /**
    * Counts the replies for one ring's quorum. An owner's reply counts, but in the serving ring only
-   * without gaps. A fallback counts if it holds a value, unless an owner is about to connect.
+   * without gaps. (The next ring's new owners are expected to have gaps, and the serving ring makes
+   * up for that.) A fallback has only the writes that it stood in for, so it counts only if it
+   * holds a value, and not while an owner is about to connect.
    */
   #countedIn(ring: Ring, awaitsOwner: boolean): number {
     const { partition, owners } = this
@@ -254,8 +262,9 @@ export abstract class QuorumRead<
   /**
    * True if R replies would prove too little, and a better reply is on its way. A full replica
    * waits for its own, because the other members may have just arrived with nothing. Any other
-   * browser may have missed writes without knowing. So it waits for another owner while the replies
-   * rest on its own replica (`areUnproven`), because the store would refuse such an answer.
+   * browser may have missed writes while it was closed. If Ada's browser and a fallback have
+   * replied, those are two replies, but neither need have the latest write (`areUnproven`). The
+   * store would refuse such an answer, so the read waits for the owner that it has asked.
    */
   #needsPendingReply(): boolean {
     const { routing } = this.dependencies

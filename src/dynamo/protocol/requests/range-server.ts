@@ -1,5 +1,6 @@
 /**
- * Serves a page of a list: this peer's rows in order, up to the size of a message. Only a few pages
+ * An owner's side of a range read (`range-coordinator.ts`). It replies to `fetch-range` with one
+ * page of a list: this peer's records in key order, up to the size of a message. Only a few pages
  * are read at a time, because each is held in memory and a crowd of readers must leave capacity for
  * other requests.
  */
@@ -18,7 +19,7 @@ import { refusalOf } from '../wire/refusals.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import type { ReplicaServerDependencies } from './replica-server.ts'
 
-/** Larger replies take the bulk lane. */
+/** Larger replies take the *bulk lane*, the send queue that small requests may overtake. */
 const requestBytesMax = 64 * 1024
 
 export class RangeServer extends Machine<
@@ -39,8 +40,10 @@ export class RangeServer extends Machine<
     const { routing, gaps, lineage, replica } = this.dependencies
     const { id, list, limit, isBackwards } = fetch
     const partition = partitionOfList(routing.ring(), list)
-    // These three are read before and after the scan, because the ring may change meanwhile. An owner
-    // with gaps, or of an orphaned partition (`serverless/lineage.ts`), may lack items.
+    // These three are read before and after the scan, because the ring may change meanwhile. The
+    // reader must learn if this owner may lack items. That is so while it has *gaps* (copies are
+    // still on their way), and if the partition is *orphaned* (its earlier owners vanished without
+    // handing it over).
     const wasOwner = gaps.isOwner(partition)
     const hadGaps = gaps.isIn(partition)
     const wasOrphaned = lineage.isOrphaned(partition)

@@ -87,7 +87,12 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     replica.read(key, { from, done, fail })
   }
 
-  /** Passes a copy to `reply`, with the values that this fetch should get. */
+  /**
+   * Passes a copy to `reply`, with the values that this fetch should get. A first reply has only
+   * the sizes of large values, so that it is quick. The reader then asks for the values from the
+   * sibling `firstDot` on. Values are also left out if the reader has this very record already
+   * (`known`).
+   */
   #replyWithCopy(
     from: PeerId,
     { key, known, isDigest, from: firstDot }: MessageOf<'fetch'>,
@@ -105,7 +110,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     const callerHasValues = known !== undefined && equalBytes(recordHashBytes(copy), known)
     if (callerHasValues) return reply(sizesOnly(copy))
     if (isWhole(copy)) return reply(excerpt(copy, firstDot, partBytesMax))
-    // Large values have rows of their own.
+    // The record has only the sizes of its large values, which are read from rows of their own.
     spawn(values.read(key, siblingsFrom(copy, firstDot, partBytesMax)), siblings => {
       if (siblings === undefined) onValuesFailed()
       else reply(withValues(sizesOnly(copy), siblings))
@@ -129,8 +134,9 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     // The callbacks run when the merge is applied. `then` is the acknowledgement, which is sent
     // once the write is durable.
     operations.merge(source, key, record, {
-      // The ring may change while the write waits for a slow disk. A peer that is dropping its
-      // copies by then would acknowledge a write that it never stores.
+      // The ownership check is repeated when the merge runs, because the ring may change while the
+      // write waits for a slow disk. A peer that has left by then is dropping its copies, and would
+      // acknowledge a write that it does not keep.
       takesHints: merged =>
         this.#refusal(message) === undefined && hints.takes(source, hintFor, key, merged),
       refused: limit =>
@@ -143,19 +149,23 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   }
 
   coordinate(from: PeerId, put: MessageOf<'forward-put'>): void {
-    // A duplicate from the network could write what its sender was told had failed. A real retry
-    // has another id.
+    // The network may deliver a message twice. If the first was refused and the second then
+    // succeeded, a write would exist that its sender was told had failed. So duplicates are
+    // dropped. A real retry has another message id.
     const name = `${from}/${put.id}`
     if (this.#seenPuts.get(name) === true) return
     this.#seenPuts.set(name, true)
     const reply = (answer: PutAnswer): void =>
       this.io.send(from, { type: 'put-result', id: put.id, ...answer })
-    // The link has stalled for so long that the caller has gone on, perhaps to delete the key.
+    // `arriveByMs` is the caller's deadline, by this peer's clock. A put that arrives later was
+    // stuck on a link. Its caller has given up, and may have deleted the key since, so the put must
+    // not be stored.
     if (put.arriveByMs > 0 && this.io.now.wallMs > put.arriveByMs) {
       this.io.count('put.expired')
       return reply({ ...nothingWritten, status: 'expired' })
     }
-    // A client may have disconnected by the time that its put leaves the reorder buffer.
+    // A put with a sequence number (`turn`) or predecessors (`after`) may have to wait for those in
+    // the sequencer. The client's grants are read now, because it may have disconnected by then.
     const grants = this.dependencies.gate.clients.get(from)?.terms.grants
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)

@@ -1,12 +1,13 @@
 /**
- * The watcher's side of a watch, by long polling: it holds a lease at one owner, which replies when
- * its copy changes. An idle key costs one renewal every 40 seconds. An owner that goes away or
- * loses the key is replaced by the next. A watcher that owns the key itself needs no lease, because
- * it gets the writes.
+ * A *watch* reports the changes of a key or a list to a caller. This is the watching peer's side,
+ * and `watch-server.ts` is the owner's. It works by long polling: the watcher holds a lease at one
+ * owner, which replies when its copy changes. An idle key costs one renewal every 40 seconds. An
+ * owner that goes away or loses the key is replaced by the next. A watcher that owns the key itself
+ * needs no lease, because it gets the writes.
  *
  * A *lease* is a subscription that ends unless it is renewed. Each renewal is a `fetch` with the
- * version that the owner told last. The owner answers it when its version is another, and the
- * watcher then renews again.
+ * version that the owner told last. The owner answers as soon as its version differs from that one.
+ * The watcher then reports a change, so that its caller reads again, and renews the lease.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchMsMax } from '../../core/limits.ts'
@@ -53,8 +54,8 @@ export class WatchRequests extends Machine<RequestDependencies> {
   }
 
   /**
-   * Call when the copy here has changed, or a write of it has failed. Either way the owners have a
-   * change.
+   * Call when the copy here has changed, or a write of it has failed. After a failed write the
+   * other owners may have the change, so the watcher reads again then too.
    */
   changed(key: Uint8Array): void {
     if (this.leases.size > 0)
