@@ -2,9 +2,10 @@
  * A map for values that live for milliseconds, such as open requests. It iterates in the order of
  * insertion.
  *
- * A `Map` replaces its table after many deletions, and the old tables keep their values alive until
- * the next full garbage collection. So every request would be copied into the old generation, with
- * all that it refers to. Here an old table holds only empty cells.
+ * It exists for V8's garbage collector. A `Map` replaces its hash table after many deletions, and
+ * the old tables keep their values alive until the next full garbage collection. So every finished
+ * request would survive into the old generation, with all that it refers to. Here each value is
+ * wrapped in a cell, which `delete` empties, so an old table keeps only empty cells alive.
  */
 export class InFlightMap<Key, Value extends object> {
   readonly #cells = new Map<Key, Cell<Value>>()

@@ -17,8 +17,8 @@
  * | 5 hexadecimal digits | the generation: how many earlier values of the key have ended |
  * | 11 hexadecimal digits | the creation time, in milliseconds since 1970 |
  *
- * The list is truncated, so each writer moves the marker to its front again. A key that never had an
- * expiry has no marker.
+ * That list has a limited length, and loses its last entries. So each writer moves the marker to
+ * its front again. A key that never had an expiry has no marker.
  */
 import type { Actor, RequestId } from '../identifiers.ts'
 import { seenWritesMax } from '../limits.ts'
@@ -31,8 +31,10 @@ import { maximalSiblings, seenOf, type Seen, type StoredRecord } from './record.
  * digits). This actor has the id 0, which no replica has, so no context covers the dot. Its number,
  * 2, only tells it from the other reserved dots, such as `unknownDot`.
  *
- * A list's change feed leaves out the superseded writes of a sibling that has no conflict, but it
- * sends those with this dot. So the marker reaches the devices.
+ * To save space, a collection's change feed leaves out the superseded writes of a sibling that has
+ * no conflict, except those with this dot. So the marker still reaches the devices. Owners use the
+ * same dot for a write that a client names and that they cannot confirm (`client-dots.ts`), which
+ * is where the name comes from.
  */
 export const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
 

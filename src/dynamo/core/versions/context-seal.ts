@@ -1,7 +1,10 @@
 /**
- * Encodes a context as a token and authenticates it with an HMAC, which is called *sealing* it.
- * `context-token.ts` describes the format and verifies it. This half is separate, because a page
- * loads it before the engine.
+ * Encodes a context as a token and authenticates it with an HMAC, which is called *sealing* it. A
+ * caller gets such a token from a `get`, and passes it to its next `put`. The HMAC keeps it from
+ * altering the vector clock inside, which could erase values that it has never read.
+ *
+ * `context-token.ts` describes the format, and opens tokens again. Sealing is a file of its own
+ * because a page needs it for its first reads, before the engine has loaded.
  */
 import { concatBytes } from '../bytes/bytes.ts'
 import { truncated } from './causal-context.ts'

@@ -5,17 +5,18 @@
  *
  *     version (1) | cluster tag (4) | key tag (4) | context and latest writes | MAC (16) | CRC-32 of all before (4)
  *
- * The first byte and the last four are the same in every version. The CRC separates accident from
- * error: bytes that were cut or altered are *malformed*; intact bytes that belong to another
- * version, cluster or key are *foreign*. The MAC is what protects: an HMAC-SHA-256 over key and
- * token under a key derived from the cluster's secret. In an open cluster that key follows from the
- * cluster's name, and the MAC is only a longer checksum: anyone can forge a context there. Tokens
- * are not encrypted.
+ * The first byte and the last four are the same in every version. The CRC tells two failures apart.
+ * Bytes that were cut or altered fail it, and are *malformed*. Intact bytes that belong to another
+ * version, cluster or key are *foreign*. The two *tags* are checksums that name the cluster and the
+ * key. The MAC is what protects: an HMAC-SHA-256 over key and token under a key derived from the
+ * cluster's secret. In an open cluster that key follows from the cluster's name, and the MAC is
+ * only a longer checksum: anyone can forge a context there. Tokens are not encrypted.
  *
- * Tokens of the first format have the same version byte, and differ in their context
- * (`dynamo/core/versions/earlier-releases/first-format.ts`).
- * One that was read from a collection's entry is bound to the plain key that
- * the entry had then, and holds for both keys.
+ * An app may still hold tokens from the first stored format. They have the same version byte, and
+ * encode their context differently (`dynamo/core/versions/earlier-releases/first-format.ts`). In
+ * that format a collection's entry had a plain key, such as `cart:42`, where it now has
+ * `['cart', '42']`. So an old token that is bound to the plain key is accepted for the two-part key
+ * too.
  */
 import { equalBytes, fromBase64Url } from '../bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../bytes/codec.ts'

@@ -1,8 +1,10 @@
 /**
  * Deduplication at a merge. A caller sends its put to a second coordinator if the first is slow or
- * silent, so one put may get a dot from each. A later write covers one of them, and hides the other
- * by naming its request (`record.ts`). But a sibling names only the latest requests, so after a few
- * dozen writes the second dot would show as a conflict.
+ * silent, so one put may get a dot from each. Say that Ada's "red" has the dots A:1 and B:1, and
+ * Ben overwrites it with "blue" after seeing only A:1. His context does not cover B:1, so that
+ * sibling survives. It is only hidden from readers, because "blue" lists Ada's request id among the
+ * writes that it has superseded (`record.ts`). But a sibling lists only the latest requests. After
+ * a few dozen further writes hers is no longer listed, and "red" would show again as a conflict.
  *
  * So a replica drops such a *duplicate* as soon as it recognises it. The dot stays in the context,
  * which is how any superseded write is stored. Every other replica then drops it in an ordinary

@@ -1,13 +1,15 @@
 /**
  * The long causal contexts of full replication.
  *
- * Among servers a key has few actors, and its context remembers 65. Among browsers each page load
- * that writes the key is a new actor. Suppose that Ben has a copy of "milk", and stays away while
- * Ada ticks it in 70 visits and then deletes it. Her tombstone must still cover the dot of his copy,
- * or the milk is back when he returns. So a full replica lets a context grow to 4,096 actors.
+ * A causal context (a key's vector clock) remembers only a limited number of actors, normally 65.
+ * That is plenty among servers, where a key has few. Among browsers each page load that writes the
+ * key is a new actor. Suppose that Ben has a copy of "milk", and stays away while Ada ticks it in
+ * 70 visits and then deletes it. Her tombstone must still cover the dot of his copy, or the milk is
+ * back when he returns. So a full replica lets a context grow to 4,096 actors.
  *
- * One actor for each device would be smaller. But a browser cannot tell that its profile was copied
- * or restored, and would then give one dot to two writes.
+ * One actor for each device would keep contexts smaller. But a browser cannot tell that its profile
+ * was copied or restored. Both copies would count on from the same number, and give one dot to two
+ * writes.
  *
  * A long context says so itself, by a reserved dot. So whoever merges it keeps it long, without
  * knowing the cluster's options: a watch, a backup, or a program that uses `dynamesh/core`.
@@ -22,7 +24,7 @@ import type { Dot } from './dot.ts'
 
 /**
  * The reserved dot that marks a context as long. No replica has the id 0. Its stamp is the lowest,
- * so a context that is shortened loses it first.
+ * so a context that is cut down to the normal size loses it first, and is then no longer long.
  */
 export const markerDot: Dot = { actor: '3'.padStart(24, '0') as Actor, counter: 1 }
 

@@ -1,16 +1,25 @@
 /**
- * Keeps the causal order of writes that a restore has lost. Ada adds tea to a cart, Ben takes it
- * out, and Cleo adds milk. Their devices send the three writes again, in any order, and each gets a
- * new dot. Cleo's write must still supersede Ada's, or the tea is back. But her context has only
- * the lost dots, which no owner takes from a client (`dynamo/protocol/access/client-writes.ts`).
+ * Keeps the causal order of writes that were lost when the servers were restored from a backup.
+ * Devices keep their acknowledged writes for a while, and send the lost ones again.
  *
- * So two kinds of markers are encoded as request ids in the list of superseded writes, which peers
- * store and pass on. Each has four parts of eight hex digits: a tag, the checksum
- * of an actor, a counter, and an ending. The two kinds are:
+ * Say that Ada adds tea to a cart, Ben takes it out, and Cleo adds milk. After the restore their
+ * devices send the three writes again, in any order, and each gets a new dot. Cleo's write must
+ * still supersede Ada's, or the tea is back. But Cleo's context names only the old dots. Those do
+ * not cover the new ones, and an owner strips them anyway, because it does not trust a client about
+ * dots that it does not know (`dynamo/protocol/access/client-writes.ts`).
+ *
+ * So the old dots are kept in two kinds of *markers*. Each sibling has a list of the request ids
+ * that it has superseded, which all peers store and pass on, and a marker is a fake request id in
+ * that list. Each has four parts of eight hex digits: a tag, the checksum of an actor, a counter,
+ * and an ending. The two kinds are:
  *
  * - The *former dot* of a write that is sent again. It ends in the checksum of that write's
  *   request.
  * - A *watermark*: the writer had seen all dots of the actor up to the counter. It ends in its tag.
+ *
+ * So Ada's write names its former dot, and Cleo's has a watermark above it. If Cleo's arrives
+ * first, `isUnderWatermark` shows that Ada's is outdated. If Ada's arrives first,
+ * `resentSiblingsIn` finds it for Cleo's to supersede.
  */
 import { wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'

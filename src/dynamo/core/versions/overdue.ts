@@ -52,7 +52,8 @@ export function withoutOverdue<Value extends ValueSize>(
 
 /**
  * True if `live` keeps the expired value `due` alive. Concurrent values expire together, unless the
- * live one was created after the other had expired or was deleted.
+ * live one was created after the other had expired or was deleted. A delete in between shows as a
+ * higher generation together with a later creation time.
  */
 function renews(live: Sibling, due: Sibling): boolean {
   const { generation, createdMs } = beginningOf(live)

@@ -14,8 +14,9 @@ import type { Seen, SupersededWrite } from './record.ts'
 /**
  * Returns the context of a put with the right marker:
  * - The writer has read a value with a marker. The put changes that value, and keeps the marker.
- * - She has read a marker and no write, so the value is gone, and the put begins a new one. A page
- *   that is still starting gives such a context (`store/peer/tabs/early-reads.ts`).
+ * - She has read a marker but no write. That says that the value has expired or was deleted, so the
+ *   put begins a new one, with a new marker. A page that is still starting gives such a context
+ *   (`store/peer/tabs/early-reads.ts`).
  * - She has read no marker. If the put has an expiry, it makes the key's first marker.
  */
 export function seenByPut(seen: Seen, wallMs: number, expiresAtMs: number): Seen {

@@ -52,9 +52,10 @@ export function putSibling<Value extends ValueSize>(
 
 /**
  * One write as a delta record: the new sibling, and the part of `record` that its writer had seen.
- * Merged into any copy of the key, it drops the siblings that the context covers, and other dots of
- * the same requests and their predecessors. The new sibling lists the dropped writes and those that
- * its writer saw elsewhere. Its dot must be new to the record and to the context.
+ * When it is merged into any copy of the key, it drops the siblings that its writer had seen. If
+ * one of those was retried and has a second dot, it drops that dot too, and whatever that one had
+ * superseded. The new sibling lists the request ids of the dropped writes, and of those that its
+ * writer saw at other replicas. Its dot must be new to the record and to the context.
  */
 export function deltaOf<Value extends ValueSize>(
   record: StoredRecord,
@@ -104,7 +105,8 @@ export function seenAfterPut(
   const others = writes.filter(write => write.request !== request)
   return {
     context: afterPut(context, dot, stamp),
-    // A creation marker (`beginning.ts`) goes first, so that the cut does not drop it.
+    // The list is cut to its limit. A value that expires has a fake entry in it, with its creation
+    // time (`beginning.ts`). That entry goes first, so that it is never cut off.
     writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax)
   }
 }

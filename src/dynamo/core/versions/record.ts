@@ -10,11 +10,12 @@
  * seen.
  *
  * After each merge the context forgets its least recently active actors (`truncated`). That drops
- * no current value, and replicas converge in any order of exchange. But a replica that missed more
- * than 64 writes, each by a different actor, brings its stale value back as a sibling. With half of
- * all messages lost that happens once in 2^64 writes; in practice, only to a replica that was cut
- * off (`truncation.test.ts`). Browsers are cut off most of the time, so full replication remembers
- * more actors (`long-contexts.ts`).
+ * no current value, and replicas converge in any order of exchange. But if a replica has missed
+ * more than 64 writes, each by a different actor, the others have forgotten that its value was
+ * superseded, and it comes back as a sibling. Message loss alone practically never causes that:
+ * with half of all messages lost, it happens once in 2^64 writes. It happens only to a replica that
+ * was cut off (`truncation.test.ts`). Browsers are cut off most of the time, so full replication
+ * remembers more actors (`long-contexts.ts`).
  *
  * **Retries.** Ada's put times out at one coordinator, and she retries it at another. The request
  * may now have two dots, which no context relates. Three rules keep her write from showing twice:
@@ -179,8 +180,10 @@ export function maximalSiblings<Value extends ValueSize>(
     !siblings.some(({ request }) => supersededRequests.has(request))
   if (hasNothingToHide) return siblings
   const latest = siblings.filter(({ request }) => !supersededRequests.has(request))
-  // A request retried with a newer context can both precede and follow another. So hide only the
-  // predecessors of siblings that are shown.
+  // Requests can supersede each other in a cycle. Say that Ben overwrites Ada's write, and Ada
+  // retries it with a context that includes Ben's. Each then lists the other, and hiding all listed
+  // requests would show no value at all. So a request is hidden only if it leads back from a
+  // sibling that nobody lists.
   const seen = requestsUpTo(latest, held)
   return [...held].flatMap(([request, dots]) =>
     supersededRequests.has(request) && seen.has(request) ? [] : [withEarliestTime(dots)]
@@ -276,10 +279,11 @@ export function namesOf(
 }
 
 /**
- * Merges the siblings' lists of superseded writes, latest first. A write is as old as its highest
- * place in any list. Say that one side of a cut has written five times, and the other once. The
- * write from before the cut is first in one list, but fifth in the other. Counted as new, it and
- * its predecessors would take the places of the writes that only one side knows.
+ * Merges the siblings' lists of superseded writes, latest first. A write's age is its position in a
+ * list, and if it is in several, the highest position counts. Say that during a network partition
+ * one side has written five times, and the other once. The last write from before the partition is
+ * first in one list, but fifth in the other. If it counted as new, it and its predecessors would
+ * push the four newer writes down, and perhaps out of the bounded list.
  */
 function supersededByAll(siblings: readonly Sibling[]): readonly SupersededWrite[] {
   if (siblings.length === 1) return (siblings[0] as Sibling).superseded

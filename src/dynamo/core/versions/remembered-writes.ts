@@ -50,8 +50,9 @@ const evictionRules: readonly EvictionRule[] = [
 export function remembered(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   if (writes.length <= supersededWritesMax) return writes
   const kept = writes.slice(0, candidatesMax)
-  // Each request id that a caller has chosen looks like a writer of its own. Searching the list for
-  // each of them would cost ten times as much as the write.
+  // A fast path. A request id normally begins with its writer's id, but one that a caller has
+  // chosen looks like a writer of its own. If all writers differ, the rules below would only cut
+  // off the oldest ids, and their searches would cost ten times as much as the write.
   if (areUnrelated(kept)) return kept.slice(0, supersededWritesMax)
   for (const isEvictable of evictionRules) {
     for (let at = kept.length - 1; at >= latestWritesMin && kept.length > supersededWritesMax; at--)

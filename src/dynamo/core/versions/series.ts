@@ -6,10 +6,10 @@
  * one high-water mark stands for them all.
  *
  * That marker is encoded as a request id: 16 digits for the series, 8 for a sequence number, and a
- * tag. It is put into the list of superseded writes, which all peers store and
- * forward. A write has arrived if a record lists its series with the same or a higher sequence
- * number. A series ends when it is sent, so no other writer can list a number that is yet to be
- * used.
+ * tag. It is put into the list of superseded writes, which all peers store and forward. A write has
+ * arrived if a record lists its series with the same or a higher sequence number. A series ends
+ * when it is sent, and the device's next edit begins a new one. So by the time that any other
+ * writer can see the marker and list it, no further number of that series will be used.
  */
 import { toHex, wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'

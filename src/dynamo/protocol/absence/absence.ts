@@ -3,17 +3,25 @@
  * `gc_grace_seconds`). The others may then have garbage-collected, or *reaped*, deletes that this
  * peer never got, so its copies could resurrect deleted values.
  *
- * Owners refuse such values, but the peer must not show them either. So each peer records up to
- * which cluster time (`membership/cluster-time.ts`) it knows all deletes. Every handshake (*hello*)
- * carries the cluster time. If that is later by nearly the grace period, the peer *doubts* its
- * copies: it stops serving them until it has learnt the missed deletes (`rejoin.ts`). A client
- * holds no copies, so it only counts the absence.
+ * The other owners refuse such values, but this peer must not show them to its callers either. So
+ * each peer records up to which cluster time (`membership/cluster-time.ts`) it knows all deletes.
+ * Every handshake (*hello*) carries the cluster time. If that is later by nearly the grace period,
+ * the peer *doubts* its copies: it stops serving them until it has learnt the missed deletes
+ * (`rejoin.ts`). A client holds no copies, so it only counts the absence.
  *
- * So the peer is in one of two states. In contact, `#heard` moves `#deletesKnownUntilMs` forward.
- * `#beginDoubt` sets `rejoin`, and `decided` clears it again.
+ * Say that Ada's server is off for a week, and the grace period is a day. Ben deleted "red" on the
+ * second day, and the tombstone is gone. Ada's first hello shows that the cluster time is a week
+ * ahead of hers, so she stops serving until she knows that "red" was deleted.
  *
- * The *checkpoint* is the stored row with these times. It also lists the *vouchers*: the other
- * owners that are known to hold all of this peer's copies of a partition.
+ * The peer is thus in one of two states. While it is in contact, `#heard` moves
+ * `#deletesKnownUntilMs` forward. While it doubts, `rejoin` is set: `#beginDoubt` sets it, and
+ * `decided` clears it again.
+ *
+ * This class also writes the *checkpoint*, the stored row from which the next start learns how far
+ * this peer had got. That row has two more things, for the rare case that a returning peer must
+ * *discard* its old copies and fetch them again (`discard.ts`). The *vouchers* are the other owners
+ * that are known to hold all of this peer's copies of a partition, and so could refill it. And
+ * `confirmedMs` tells which of this peer's own writes may exist nowhere else, and must be kept.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -186,8 +194,9 @@ export class Absence extends Machine<AbsenceDependencies> {
 
   /**
    * Marks all deletes as known if this peer is the whole cluster, and so cannot be away from it.
-   * Otherwise it would doubt its copies when it meets a member, and might discard writes that no
-   * other peer has: with no other owner, they have got no hints.
+   * Otherwise it would doubt its copies when it meets a member, and might discard them. A discard
+   * spares the copies that have hints, but writes that were made with no other owner have none, and
+   * exist only here.
    */
   #advanceIfAlone(): void {
     if (this.#isAlone) this.#markDeletesKnown()
@@ -230,8 +239,8 @@ export class Absence extends Machine<AbsenceDependencies> {
   }
 
   #beginDoubt(reportedMs: number): void {
-    // A peer that has left stays out. Back in the ring, it would acknowledge writes and then stop
-    // with them.
+    // A recovery ends with joining the ring again, so a peer that has left must not begin one. Back
+    // in the ring, it would acknowledge writes, and then shut down with them.
     if (this.dependencies.membership.status === 'left') return
     this.count += 1
     const { member, time, routing } = this.dependencies

@@ -1,12 +1,13 @@
 /**
  * Decommissioning: a peer leaves for good. It serves until all reachable members know the ring
  * without it, and every copy is with its new owners, the *heirs*. Then it announces that it has
- * left. Members that miss this would wait for it for ever, so it stays until one heir has its whole
- * view on disk, or for {@link departureAckTimeoutMs}. Then it drops its copies.
+ * left. Members that miss the announcement would wait for it for ever. So it stays until one heir
+ * has confirmed that it has stored the same membership view, with the departure in it, but at most
+ * for {@link departureAckTimeoutMs}. Then it drops its copies.
  *
  * The last member keeps its copies. If all members leave at once, one of them stays in the ring as
- * the heir of the others, and leaves last. A peer that became the last because an heir was evicted
- * stays, since that heir may come back.
+ * the heir of the others, and leaves last. If Ada becomes the last only because her heir Ben was
+ * evicted, her leave does not end: she has the only copies, and Ben may come back for them.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isTransientClient } from '../../core/members/member-record.ts'

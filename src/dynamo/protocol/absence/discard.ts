@@ -5,8 +5,9 @@
  * cases the peer drops its old copies and fetches them again. It does so only for partitions of
  * which another owner is known to have had all its copies (`vouchers.ts`).
  *
- * Copies with a hint are kept. So are writes that were coordinated here just before the absence,
- * and may have no hints yet; they get them now. So no acknowledged write is dropped before its
+ * Copies with a hint are kept, because an owner has yet to get them. Writes that were coordinated
+ * here just before the absence are kept too: the peer may have stopped before it had replicated
+ * them or stored their hints. They get hints now. So no acknowledged write is dropped before its
  * owners have it.
  */
 import { epochOf } from '../../core/identifiers.ts'

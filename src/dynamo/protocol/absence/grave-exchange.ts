@@ -5,10 +5,16 @@
  * a partition needs all its graves. Owners write the same graves when they reap, so they differ
  * only after the ring has changed, a disk was lost, or the network was partitioned.
  *
- * A peer sends each owner one hash of its graves per partition (`sums` in the messages), until that
- * owner has confirmed them. The owner fetches the graves that it lacks, and drops the writes that
- * they bury. A peer that no longer owns a partition drops its graves once all owners have confirmed
- * them.
+ * Say that Dee becomes an owner beside Ada. In the background, Ada sends Dee one hash of her graves
+ * for each partition (`compare-graves`, with the hashes in `sums`). Dee fetches the graves that she
+ * lacks (`fetch-graves`), and drops the writes that they bury. Ada repeats her hashes until Dee
+ * *confirms* them, by replying that she lacks nothing. A peer that no longer owns a partition drops
+ * its graves once all owners have confirmed them.
+ *
+ * This class has both sides. `offerTo` and `#tick` send hashes, `compared` answers them, `#fetch`
+ * asks for graves, and `give` replies with them. The owner fetches the graves that it lacks, and
+ * drops the writes that they bury. A peer that no longer owns a partition drops its graves once all
+ * owners have confirmed them.
  */
 import { backoffMs } from '../../core/backoff.ts'
 import { compareBytes, concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
@@ -87,8 +93,8 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   readonly #donorMutex = new Semaphore(1)
   readonly #fetches = new Semaphore(fetchesMax)
   /**
-   * The hashes that other peers have advertised, and whose graves were all fetched. Each key is
-   * `partition/hash`.
+   * The hashes that other peers have advertised, and whose graves were all fetched. This peer's own
+   * hash may still differ, because it may have further graves. Each key is `partition/hash`.
    */
   #fetched = new RecentMap<string, true>(partitionsMax)
   #isDropping = false
@@ -250,8 +256,9 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   }
 
   /**
-   * Drops the writes that these graves bury. A grave has only its key's position, which the index
-   * maps to the key, unless the key's first row is still on its way to the disk.
+   * Drops the writes that these graves bury. A grave has only its key's ring position, so the key
+   * is looked up in the key index. A new key whose first write is still on its way to the disk is
+   * not in that index yet, so the keys under way are searched too.
    */
   *#dropAllBuried(graves: readonly Grave[]): Task<boolean> {
     const underWay = new Map(

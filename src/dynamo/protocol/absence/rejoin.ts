@@ -5,8 +5,11 @@
  * drops exactly the deleted writes (`grave-exchange.ts`). Then it joins again.
  *
  * A member whose graves do not reach back to the beginning of the absence cannot name all deletes.
- * Only for that case is there a *discard*: this peer drops its old copies of the partitions that
- * such a member *vouches* for, by holding all of them, and is refilled from there (`discard.ts`).
+ * It is called *graveless*: it ran a release without graves, or has forgotten old ones. Only for
+ * that case is there a *discard* (`discard.ts`). If such a member is known to have once held all of
+ * this peer's copies of a partition, it *vouches* for that partition. Whatever it lacks now must
+ * have been deleted. So this peer drops its old copies of the partition, and is refilled from
+ * there.
  *
  * While a peer doubts, it is *closed*: it serves no request for its copies, and counts as joining.
  * Its hints are still delivered. Its callers' writes go to other coordinators, or are kept here
@@ -157,8 +160,8 @@ export class Rejoin extends Machine<RejoinDependencies> {
   /** The partitions for which a reachable member without graves vouches, and has no gap. */
   #partitionsToDiscard(): ReadonlySet<number> {
     const { routing, absence } = this.dependencies
-    // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was
-    // reaped.
+    // Reaping needs the consent of all owners. So if the ring never changed, this peer was an owner
+    // throughout, and nothing of its partitions was reaped without it.
     if (this.knowsMembers && this.#membersBefore === this.#membershipFingerprint()) return new Set()
     return absence.vouchers.partitionsOf((owner, partition) => {
       const gaps = this.#gapsOfGraveless.get(owner)

@@ -1,9 +1,11 @@
 /**
  * Anti-entropy (the paper, section 4.7) brings replicas up to date that nobody reads.
  *
- * A peer compares itself with each co-owner about every ten seconds. A write under way looks like a
- * lost one, so differences are compared again a little later, and only those that last are handed
- * off. What this peer lacks, it gets when the co-owner compares.
+ * A *co-owner* is a peer that shares a partition with this one. This peer compares Merkle hashes
+ * with each co-owner about every ten seconds. A write that is still on its way looks like a lost
+ * one. So after a difference it compares again a little later, and sends only the copies that the
+ * co-owner still lacks. A comparison is one-way: what this peer lacks, it gets when the co-owner
+ * compares.
  *
  * With full replication every member is a co-owner, and most run on a battery. There a peer leaves
  * out the *quiet* co-owners, which had all its copies at the last comparison, until a copy changes

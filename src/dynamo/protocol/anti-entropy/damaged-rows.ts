@@ -3,16 +3,15 @@
  * scrub.
  *
  * A row that is still known in memory is written again. Any other is deleted, so that the next
- * start sees the same and anti-entropy brings it from the other owners. A copy that comes back gets
- * a new epoch (see below), because this peer no longer knows which numbers it gave out under the
- * old one.
+ * start sees the same and anti-entropy brings it from the other owners. A damaged copy also held
+ * the counter by which this peer numbers its writes of that key. So the copy that comes back counts
+ * under a new actor (a new *epoch*), and no dot is given out twice.
  *
  * Rows that are found damaged at the start are not in memory. Members are then learnt from other
- * peers again, and the peer takes a new replica id if it may have forgotten what it minted
- * (`store/engine/disk/storage-state.ts`).
+ * peers again, and the peer takes a new replica id if it may have forgotten which dots it has given
+ * out (`store/engine/disk/storage-state.ts`).
  *
- * An *epoch* is the actor under which this peer counts its writes of a key, and to *mint* is to
- * give a write its number there. The *scrub* reads all rows now and then, to find bit rot.
+ * The *scrub* reads all rows now and then, to find bit rot.
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { mendsMax } from '../../core/limits.ts'

@@ -2,10 +2,11 @@
  * Garbage collection of tombstones, called reaping as in Riak. A delete is kept for
  * `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners drop it together.
  *
- * It takes two phases. The first owner finds the tombstones that are due, and asks the other owners
- * whether they hold exactly the same record. If all do, it orders them to drop it, and drops its
- * own copy last. An interrupted round therefore leaves the tombstone at the first owner, which asks
- * again. An owner drops the record only if it is unchanged, so a concurrent write stays.
+ * It takes two phases. The key's first owner leads. It finds the tombstones that are due, and asks
+ * the other owners whether they hold exactly the same record. If all do, it orders them to drop it,
+ * and drops its own copy last. An interrupted round therefore leaves the tombstone at the first
+ * owner, which asks again. An owner drops the record only if it is unchanged, so a concurrent write
+ * stays.
  *
  * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the
  * key. Other peers may still hold the value, so each owner keeps a *grave*, a small record of
@@ -157,8 +158,10 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * True for a tombstone that a returning member has brought back. If it aged again, members that
-   * are never all online together would pass it around for ever.
+   * True for a tombstone that was reaped here before, and that a returning member has brought back.
+   * It is due at once. If it had to age again, Ben might get it from this peer meanwhile, and bring
+   * it back after the next reaping. Members that are never all online together would so pass it
+   * around for ever.
    */
   *#wasReaped(key: Uint8Array): Task<boolean> {
     const { graves, replica } = this.dependencies
@@ -178,7 +181,11 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     return atMs === undated || atMs + time.graceMs <= time.at(this.io.now)
   }
 
-  /** The tombstone of a move outlasts the grace period, because late edits must still meet it. */
+  /**
+   * An item that was moved to another key leaves a tombstone that points there. Such a tombstone is
+   * kept for longer than the grace period, so that an edit which a device made offline can still
+   * follow the item.
+   */
   #isRecentMove(sibling: Sibling): boolean {
     const ageMs = this.io.now.wallMs - wallTimeMs(sibling.wallTime)
     return isMoveTombstone(sibling) && Math.abs(ageMs) < moveFollowedMs
@@ -338,7 +345,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
       found.isAbsent = row === undefined
       if (row === undefined || !this.#isReapable(entry, row)) return { row }
       found.isReaped = true
-      // If this peer ignored the tombstone, an owner that was absent would send it again and again.
+      // `reaped` makes this peer ignore the tombstone if it arrives again. That is not wanted with
+      // full replication: an owner that was absent still holds the tombstone, would never find it
+      // stored here, and would send it again and again.
       if (!this.#reapsWithoutAbsent) reaped.add(key, row.record)
       return {
         row: undefined,

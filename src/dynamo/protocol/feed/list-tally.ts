@@ -2,8 +2,9 @@
  * The *tally* of a list: its item counts, and the two additive hashes that its change feed needs.
  * `sum` names a state of the list, and `check` lets a reader verify its copy (`list-sums.ts`).
  *
- * One scan computes the tally while writes go on, and each later write updates it. The tally of a
- * long list is saved for the next start (`saved-tallies.ts`).
+ * An owner keeps one for each list that has readers. One scan computes the tally while writes go
+ * on, and each later write updates it. The tally of a long list is saved for the next start
+ * (`saved-tallies.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'

@@ -35,8 +35,8 @@ import { mayLag, servesFeed, type ReadinessDependencies } from './readiness.ts'
 const pageEveryMs = 100
 /**
  * This many pages may be sent at once, as long as their average rate stays within `pageEveryMs` (a
- * token bucket). Two teammates who edit at the same moment, or the nine writes of an action, then
- * wait for no timer.
+ * token bucket). So a short burst, such as two teammates editing at the same moment, is sent
+ * without any delay.
  */
 const earlyPagesMax = 100
 

@@ -1,8 +1,9 @@
 /**
  * LZ77 compression: packed bytes have references to earlier bytes in place of repeats (Ziv and
- * Lempel 1977). The items of a list repeat each other's field names, actors and request ids, and
- * nearly nothing else of them can be saved. The platforms' own compression is asynchronous, which a
- * step cannot be.
+ * Lempel 1977). It is used for the pages of a list's change feed. The items of a list repeat each
+ * other's field names, actors and request ids, and removing those repeats gains nearly all that
+ * compression could. The platforms' own compression is not used because it is asynchronous, and
+ * protocol code must be synchronous.
  *
  * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the
  * literal bytes before it, its length, and how far back it begins), and then all literal bytes.

@@ -3,9 +3,10 @@
  * restarted peer can then serve a change feed without scanning the whole list first.
  *
  * They are stored as a *trailer*: they follow their partition's Merkle hash, in the same row
- * (`partition/partition-sums.ts`). Every release overwrites that row in the same batch as its first
- * write to the partition, and distrusts the row after the repair of a damaged storage. So a tally
- * that is on the disk is never stale.
+ * (`partition/partition-sums.ts`). The first write to a partition overwrites that row with a dirty
+ * mark, in the same batch, which erases the trailer. Older releases, which know no trailers, do
+ * that too. The row is also ignored after the repair of a damaged storage. So a tally that is read
+ * from the disk is never stale.
  */
 import { keyBytesMax, scanPageRows } from '../../core/limits.ts'
 import { trailerOfRow, type StoredHashes } from '../partition/partition-sums.ts'

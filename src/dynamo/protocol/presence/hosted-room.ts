@@ -4,9 +4,11 @@
  * The field `said` is a visitor's published state, such as a cursor position. A *guest* is a
  * visitor whose lease is at this host, and a *reader* is a peer that subscribes to the room.
  *
- * Usually all visitors choose the same host. Where they do not, each host subscribes to the
- * candidates that it ranks above itself, and they subscribe to it in return. So visitors see each
- * other while they disagree about the host, as long as their hosts are connected.
+ * Each peer chooses its host from the same ranked list of candidates, so usually all choose the
+ * same. But say that Ada reaches the first candidate, and Ben only the second. The second then
+ * subscribes to the first, because it ranks above. The first subscribes to the second in return.
+ * Each passes the other's guests on to its own readers, so Ada and Ben see each other as long as
+ * their hosts are connected.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
@@ -95,7 +97,11 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     if (existing === undefined) this.review()
   }
 
-  /** Subscribes to the hosts that may have other visitors, while a reader here is not a host. */
+  /**
+   * Subscribes to the other hosts that may have visitors of this room. That is done only while an
+   * ordinary peer reads the room here. Otherwise two hosts would keep each other's subscriptions,
+   * and with them the room, alive for ever.
+   */
   review(): void {
     const wanted = new Set(
       this.#otherHosts().filter(

@@ -1,6 +1,7 @@
 /**
- * The presence channels (*rooms*) that live in this member's memory. It routes the `visit` messages
- * of their participants (*visitors*) to `hosted-room.ts`.
+ * Holds the presence channels (*rooms*) that this member hosts. A room tells who is online, and
+ * lives only in its host's memory. This class creates a room at its first visit, and routes the
+ * `visit` messages of their participants (*visitors*) to `hosted-room.ts`.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'

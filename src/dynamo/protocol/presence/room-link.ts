@@ -156,9 +156,9 @@ export class RoomLink extends Machine<LinkDependencies> {
     // The version 0 means that the visitor has gone.
     if (version === 0) this.#slots.delete(slot)
     else this.#slots.set(slot, who)
-    // A *relayed* entry is one that its sender has from another host. A host ignores those.
-    // Otherwise two hosts would keep a vanished visitor alive for ever, by passing it back and
-    // forth.
+    // A *relayed* entry is one that its sender has from another host. If this link belongs to a
+    // host, it ignores those, and marks the rest as relayed in turn. Otherwise two hosts would keep
+    // a vanished visitor alive for ever, by passing it back and forth.
     const isWanted = version > 0 && !(isHost && isRelayed)
     const entry = { ...who, version, said: said.slice(), isRelayed: isHost || isRelayed }
     visitorTable.set(this.#source, nameOf(who.peer, who.id), isWanted ? entry : undefined)

@@ -33,8 +33,8 @@ export class RoomLog {
   readonly #batches = new Map<number, Batch>()
 
   /**
-   * Versions must not repeat within a run of the host, even if the room was empty and forgotten
-   * meanwhile.
+   * `nextVersion` is a counter that all rooms of the host share. A room is forgotten when it is
+   * empty, and a reader's old version must not match one of a later room of that name.
    */
   constructor(nextVersion: () => number) {
     this.#nextVersion = nextVersion

@@ -8,6 +8,10 @@
  *
  * The peer is also the container of its machines: each gets `this` as its `dependencies`, and finds
  * the others there by their field names.
+ *
+ * `receive` is the entry for messages, and `dispatch` hands each to its machine. `connected` and
+ * `disconnected` are the entries for the network's events. The methods after them pass one
+ * machine's events on to the others. Each machine is explained in its own file.
  */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -180,8 +184,10 @@ export abstract class CommonPeer implements Routing {
   readonly meetsAtRelays: boolean
   readonly hasMailbox: boolean
   readonly writeCheck: WriteCheck
+  /** The log of protocol violations by other peers. */
   readonly witness: Witness
   readonly equivocations: Equivocations
+  /** Admits peers by their tickets. `revocations`, `cutoffs` and `islands` can end a ticket. */
   readonly gate: Gate
   readonly revocations: Revocations
   readonly cutoffs: Cutoffs
@@ -193,7 +199,9 @@ export abstract class CommonPeer implements Routing {
   readonly neighbourhood: Neighbourhood
   readonly membership: Membership
   readonly viewPolling: ViewPolling
+  /** Notices that the cluster was rebuilt with new servers under the same name. */
   readonly recognition: Recognition
+  /** The open puts of this peer's callers. The fields after it choose their coordinators. */
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
   readonly affinity: Affinity | undefined
   readonly health: CoordinatorHealth
@@ -205,6 +213,7 @@ export abstract class CommonPeer implements Routing {
   putTook: ((ms: number) => void) | undefined
   readonly reads: OpenReads
   readonly watches: WatchRequests
+  /** The consumers of lists' change feeds. They have nothing to do with follower tabs. */
   readonly followers: Followers
   readonly rooms: Rooms
   readonly absence: Absence

@@ -92,19 +92,26 @@ export class MemberPeer extends CommonPeer {
   readonly member: MemberPeer = this
   readonly quotas: Quotas = new Quotas(this)
   readonly rights: Rights = new Rights(this)
+  /** Issues revocations and cutoffs, if this peer has an operator's ticket. */
   readonly operator: Operator = new Operator(this)
+  /** The presence rooms that live in this peer's memory. */
   readonly hosting: Hosting = new Hosting(this)
   readonly readRepair: ReadRepair = new ReadRepair(this)
+  /** Counts the records that would be lost with this peer's storage. */
   readonly unsent: UnsentCopies = new UnsentCopies(this)
+  /** Shares the last part of the replica's limits fairly among the peers that write. */
   readonly reserves: Reserves = new Reserves(this)
   readonly admission: AdmissionControl = new AdmissionControl(this)
   readonly shedding: LoadShedding = new LoadShedding(this)
+  /** Limits how often an overloaded coordinator replaces a slow owner by a fallback. */
   readonly fallbacks: FailoverBudget = new FailoverBudget(this.io, failoversAtOnceMax.ofCoordinator)
   readonly catchUp: CatchUp = new CatchUp(this)
   readonly backupFlushes: BackupFlushes = new BackupFlushes(this)
   readonly placementChange: PlacementChange = new PlacementChange(this)
+  /** Tracks whether a full replica has writes of its own that nobody else has stored. */
   readonly unshared: UnsharedWrites
   readonly firstSync: FirstSync
+  /** Tracks the partitions whose data this peer never received, in a ring without servers. */
   readonly lineage: Lineage
   readonly gossip: Gossip
   readonly evictions: Evictions
@@ -114,6 +121,7 @@ export class MemberPeer extends CommonPeer {
   readonly comparisonServer: ComparisonServer
   readonly replica: Replica
   readonly values: ValueReader
+  /** Gives out the number, or *epoch*, under which each new copy of a key counts its writes. */
   readonly lease: EpochLease
   readonly reaped: ReapedKeys
   readonly operations: ReplicaOperations
@@ -123,7 +131,9 @@ export class MemberPeer extends CommonPeer {
   readonly gaps: Gaps
   readonly transfer: Transfer
   readonly entryPeers: readonly string[]
+  /** Finds out when a join or a leave has moved all its copies. */
   readonly completion: Completion
+  /** The puts that this peer coordinates. `checked` first runs them through the app's validator. */
   readonly coordinator: OpenPuts
   readonly checked: CheckedPuts
   readonly deferredCopies: DeferredCopies
@@ -334,6 +344,8 @@ export class MemberPeer extends CommonPeer {
   protected override peerReachable(peer: PeerId): void {
     super.peerReachable(peer)
     this.sender.reachable(peer)
+    // Without a server, the peer that is back may hold writes that exist nowhere else, and may be
+    // gone again in seconds. So it is asked at once for all that this peer lacks.
     if (isFullReplica(this) || this.lineage.isLacking || this.meetsAtRelays)
       this.catchUp.begin(peer)
     this.completion.queryAgain()
@@ -390,8 +402,9 @@ export class MemberPeer extends CommonPeer {
   }
 
   /**
-   * Called when the disk turns out to be an older state of itself. It has lost dots and copies, and
-   * nothing tells which.
+   * Called when the disk turns out to be an older state of itself. That happens when a snapshot of
+   * it was restored. It has lost dots and copies, and nothing tells which. So this peer writes
+   * under the new id `replica`, and asks the other owners for all its partitions again.
    */
   rolledBack(replica: ReplicaId): void {
     this.operations.mintingId = replica
