@@ -49,7 +49,7 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
   if (lengthDigits === undefined) return path
   const length = Number(lengthDigits)
   // The number must point at a slash, as `logOf` makes it. A client can choose a list's name, and
-  // grants may depend on how an entry's id ends. Without this check, `notes:x~ben:@yjs.7` would
+  // grants may depend on how an entry's id ends. Without this check, `notes:x~ben:@yjs.5` would
   // pass for the log of an entry whose id ends in `~ben`.
   const isAtSlash = path[length] === SLASH && String(length) === lengthDigits
   return isAtSlash ? itemKey(path.subarray(0, length), path.subarray(length + 1)) : undefined

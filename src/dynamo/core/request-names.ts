@@ -1,11 +1,15 @@
 /**
  * Request ids are idempotency keys. This file turns the id that a caller gives into the stored one.
  *
- * A stored id has 24 hexadecimal digits that identify the request (its *name*), followed by the
- * CRC-32 of the value (`identifiers.ts`). A caller's id has 32 digits too, and two such ids may
- * differ only in their last 8, where the CRC goes. So those 8 are *folded* into the name by XOR.
- * Two kinds of ids have their name already, and must not be folded again: a stored id that comes
- * back with the same value, and a *retry id*, which stands for a name whatever the value is.
+ * A stored id has 24 hexadecimal digits that identify the request (its *name*), followed by 8 for
+ * the CRC-32 of the value (`identifiers.ts`). A caller's id has 32 digits too. If its last 8 were
+ * simply overwritten by the CRC, two ids that differ only there, such as those from a counter,
+ * would become one request. So those 8 digits are first *folded* into the name by XOR.
+ *
+ * An id that the library itself has handed out has its name already. Folding it again would give a
+ * retry another name, and so write it twice. There are two such kinds. A stored id is recognised
+ * because it ends in the CRC of the same value. A *retry id* is a name with a fixed suffix, and
+ * stands for that name whatever the value is.
  */
 import { wordAsHex } from './bytes/bytes.ts'
 import { requestOf, withoutValue, type RequestId } from './identifiers.ts'

@@ -1,6 +1,9 @@
 /**
  * The number of the format in which this version stores its data. `docs/reference/stored-formats.md`
  * lists the formats, and says what to do for a new one.
+ *
+ * There are two numbers. The *format* rises with every change of the stored rows. The *label* rises
+ * only when an older release could no longer use the storage, because rows were converted.
  */
 import { StoreError } from './errors.ts'
 

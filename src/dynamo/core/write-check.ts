@@ -3,8 +3,9 @@
  * coordinates a write. The protocol passes bytes and *grants*, the permissions in a client's
  * ticket, and does not interpret the values. A *step* is one synchronous call of the protocol.
  *
- * A *validator* may refuse a client's write. A *companion* is a further record that is stored in
- * the same commit as the write, such as its change event.
+ * A *validator* may refuse a client's write. A *capture* sees each accepted write, for the app's
+ * history or its hooks. It may add *companions*: further records that are stored in the same commit
+ * as the write, such as its change event.
  */
 import type { PeerId } from './identifiers.ts'
 import type { Grant } from './members/grants.ts'

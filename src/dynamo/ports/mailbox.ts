@@ -1,4 +1,8 @@
 /**
+ * A *mailbox* lets the browsers of a group exchange edits although they are never online together.
+ * Each leaves its encrypted changes at a relay, in batches called *segments*, and fetches those of
+ * the others.
+ *
  * One group's mailbox at one relay: a list of immutable, encrypted segments. A member uses it over
  * HTTP, and the relay implements it on a bucket. `docs/design/dynamo.md` has the format.
  *

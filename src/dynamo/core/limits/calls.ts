@@ -2,6 +2,12 @@
  * The limits of options, calls and values. A page has them before its engine has loaded. A limit
  * marked *wire* is part of the wire contract, and the same for all peers. The glossary in
  * `dynamo/README.md` defines sibling, context, dot and actor.
+ *
+ * The later limits are those of the data types (CRDTs), which use some words in their own way. An
+ * *entry* is an item of a collection. A *record* is there a value with fixed fields, like a struct,
+ * and an *actor* is one page or process that edits a value. A *move* gives an entry another key,
+ * and later edits *follow* it there. In presence, a *room* is a channel that tells who is online,
+ * and a *visitor* is a participant.
  */
 
 /** Longest key in bytes; a longer one is refused with `ERR_KEY_TOO_LARGE`. (*wire*) */

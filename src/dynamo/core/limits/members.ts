@@ -2,6 +2,13 @@
  * The limits of members, servers and apps. The engine of a client does not load them. A limit
  * marked *wire* is part of the wire contract, and the same for all peers. The glossary in
  * `dynamo/README.md` defines the terms.
+ *
+ * Some more words: A *log* is an owner's list of the recent changes of one list, from which it
+ * resumes a feed. A reader that cannot be resumed is *reset*, and gets the whole list again. An
+ * *epoch* is the number under which a new copy of a key counts its writes, and to *mint* a dot is
+ * to give a write its number. The *trie* is the Merkle tree over the keys, with one *entry* for
+ * each. A *hook* is app code that runs after a write. A *circuit* is a connection between two peers
+ * that a relay forwards.
  */
 
 /** Keys by which the orders to erase a user, and the rows of members, may exceed `keysMax`. */

@@ -39,7 +39,8 @@ export function grantsKey(grants: readonly Grant[], right: Right, key: Uint8Arra
 
 /**
  * Returns true if a grant allows writing at this key, even if only the holder's own entries. That
- * is enough for what is hers by nature: her state in a room, and her files.
+ * is enough for things that are always the holder's own: her state in a presence room, and the
+ * files that she uploads.
  */
 export function grantsAdding(grants: readonly Grant[], key: Uint8Array): boolean {
   return grantsOverKey(grants, key).some(({ write }) => write)

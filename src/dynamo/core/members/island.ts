@@ -18,7 +18,8 @@ export type IslandMode =
   | { readonly state: 'island'; readonly id: string }
 
 /**
- * A ticket lists *grants*, which are permissions on key prefixes. It names its island by a grant
- * for a presence channel, since that gives access to no stored key, and every release can read it.
+ * A ticket lists *grants*, which are permissions on key prefixes. The ticket format has no field
+ * for an island, so a ticket names its island by a grant for a presence channel with this prefix.
+ * Such a grant gives access to no stored key, and every release can read it.
  */
 export const islandGrantPrefix = (id: string): string => `${presencePrefix}@island:${id}`

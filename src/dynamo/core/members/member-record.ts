@@ -2,14 +2,14 @@
  * A peer's description of itself, signed with its own key. It is self-certifying, so any peer can
  * forward it.
  *
- * The newest record of a peer wins: highest incarnation, then highest sequence. A peer raises the
- * sequence at every start and change. It raises the incarnation when it was declared gone, or finds
- * that it has lost its own earlier records. So the records of an evicted peer are ignored until it
- * learns of its eviction.
+ * A record's version is a pair of numbers. The newest record of a peer wins: highest *incarnation*,
+ * then highest *sequence*. A peer raises the sequence at every start and change. It raises the
+ * incarnation when it was declared gone, or finds that it has lost its own earlier records.
  *
  * A peer signs only its own records, with one exception: any peer may publish that another is
- * *evicted*. That record has the highest possible sequence and so ends the incarnation. The evicted
- * peer refutes it with its next incarnation.
+ * *evicted*. Say that Ben evicts Ada in her incarnation 3. His record has the highest possible
+ * sequence, so it outranks all that she publishes in that incarnation. When she learns of it, she
+ * *refutes* it by a record with incarnation 4, and is a member again.
  *
  * A record need not be true: a peer may claim any weight within the limits and any address. (The
  * paper, section 4.8.1.)
@@ -45,9 +45,12 @@ export interface UnsignedMember {
   readonly weight: number
   readonly durable: boolean
   readonly zone: string | undefined
-  /** The weight and zone that serve until the copies have moved. It takes an address's place. */
+  /**
+   * The weight and zone that serve until the copies have moved. On the wire it is encoded as one of
+   * the addresses (`former-placement.ts`).
+   */
   readonly former?: Placement
-  /** Storage incarnation. */
+  /** The random id of the peer's storage. It changes when the storage is emptied or rolled back. */
   readonly replica: ReplicaId
   /** Multiaddr texts by which it can be dialled, best first. */
   readonly addresses: readonly string[]

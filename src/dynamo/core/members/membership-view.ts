@@ -9,9 +9,9 @@
  *
  * A member that has left or was evicted is *gone*, and its record is a *departure*. A view
  * remembers the last {@link goneMembersMax} departures. Each has a number (`ending`), one above the
- * highest that its issuer knew, so peers that have compared views forget the same ones. A peer that
- * was cut off for that long can reintroduce a forgotten member, which then counts until it is
- * evicted again.
+ * highest that its issuer knew, so peers that have compared views forget the same ones. If Ada is
+ * cut off for so long that the others have forgotten Ben's departure, her old record of Ben brings
+ * him back into their views. He then counts as a member until he is evicted again.
  *
  * To compare large views cheaply, the records are spread over hash buckets, called *branches*.
  *
@@ -70,7 +70,7 @@ export class MembershipView {
     return this.#sorted
   }
 
-  /** The member that a storage incarnation belongs to, while its record still names it. */
+  /** The member whose storage has this replica id, while its record still names that id. */
   ofReplica(replica: ReplicaId): MemberRecord | undefined {
     this.#replicas ??= new Map(this.#sorted.map(record => [record.replica, record]))
     return this.#replicas.get(replica)

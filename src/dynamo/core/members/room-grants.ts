@@ -16,7 +16,11 @@ import {
   type Right
 } from './grants.ts'
 
-/** A room is opened by a grant for rooms, or by a grant that covers a key of the room's name. */
+/**
+ * True if the grants give this right in the room. There are two ways: a grant for rooms names it,
+ * or an ordinary grant covers the stored key that has the room's name. So whoever may read the key
+ * `hall` also sees who is in the room `hall`.
+ */
 export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
   const isCovered = right === 'read' ? grantsKey(grants, right, room) : grantsAdding(grants, room)
   return isCovered || grantsRoomKey(grants, right, roomKey(room))
@@ -25,7 +29,8 @@ export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Ar
 /**
  * True if `key` is the key of a room that a grant for rooms opens. `:presence:hall` opens the room
  * `hall`, `:presence:hall/` the rooms whose names begin with `hall/`, and `:presence` all. The
- * cursors of the Yjs document `hall` count as the room `hall`.
+ * cursors of the Yjs document `hall` are shared in a room whose name adds the ending `:@yjs`, and
+ * the grant for `hall` opens that room too.
  */
 function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
   const opens = ({ prefix }: Grant): boolean => {

@@ -5,6 +5,11 @@
  *
  * Each hash is the sum of its records' hashes (`trie-sum.ts`), so the cost of an update does not
  * grow with the number of members.
+ *
+ * A *view* is a peer's list of the cluster's members, with one record for each. Views are
+ * immutable, and each change makes a new one, with a new `ViewHashes`. That has its root hash at
+ * once. For the branch hashes it only notes the change, as a *delta* on the previous object, and
+ * computes them when they are asked for.
  */
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'

@@ -4,13 +4,16 @@
  *
  * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the
  * next 4 bits choose one of 16 children, and so on; a node with few entries is a leaf. A node's
- * Merkle hash (`MerkleHash`) is the sum modulo 2^64 of its entries' hashes, so that a write adds a
- * difference along one path and looks at no sibling, and so that the trie depends on its entries
- * alone: equal sets have equal sums, in whatever order they were written and deleted.
+ * Merkle hash (`MerkleHash`) is the sum modulo 2^64 of the hashes of the *entries* below it, one
+ * for each key. So a write only adds a difference to the nodes along one path, and reads no other
+ * node. And the trie depends on its entries alone: equal sets have equal sums, in whatever order
+ * they were written and deleted.
  *
- * Because sums add up, a partition may be known by its sum alone: a write changes it by the key's
- * old and new hash, and the entries are loaded only when a comparison descends into the partition.
- * So a large store neither reads nor keeps what no exchange asks for.
+ * Because sums add up, a partition's entries need not be in memory. A write changes the partition's
+ * sum by the key's old and new hash, and the entries are loaded only when a comparison descends
+ * into the partition. So a large store neither reads nor keeps what no exchange asks for. A
+ * partition is *held* while its entries are in memory, *known* while at least its sum is, and
+ * otherwise unknown.
  *
  * Sums resist accidental collisions, not an adversary. A member can choose its dots so that two
  * sets of records have the same sum. That hides missing records from comparisons until one of them

@@ -2,6 +2,11 @@
  * Assigns owners to every partition of the ring. The priorities are: distinct owners, then durable
  * ones, then the peers' capacities, then zones. A partition's *walk* is the order in which it
  * prefers the peers (`preference-list.ts`), and `ring.ts` gives the overview.
+ *
+ * A peer's *capacity* is the most partitions that it may own, and its *zone* is its failure domain.
+ * The owners are placed in *rounds*. Each round says how many owners a partition should have
+ * afterwards, how many of them may share a zone (`perZone`), and which peers take part. Owners from
+ * earlier rounds stay. A zone is `complete` if it should have an owner of every partition.
  */
 import { completeByPaths } from './augmenting-path.ts'
 import { capacities, capacityBounds, type CapacityBounds } from './capacity.ts'
@@ -76,8 +81,9 @@ function placeable(
 }
 
 /**
- * Brings every partition to `owners` owners: one in each zone, then a second in each, and so on;
- * exceeds a capacity only as a last resort.
+ * Brings every partition to `owners` owners. The first round allows one owner in each zone, the
+ * next two, and so on. If places are still open after all rounds, the last loop fills them without
+ * regard to capacities.
  */
 function fill(
   placement: Placement,

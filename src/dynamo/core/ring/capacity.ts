@@ -2,19 +2,22 @@
  * Computes each peer's *capacity*, which is how many partitions it may own: its share of all
  * replicas, plus some slack.
  *
- * A peer's share is in proportion to its weight; nobody can own more than every partition, so what
- * a heavy peer cannot take goes to the others. Two goals adjust the shares. Durable peers must have
- * capacity for the durable copies of all partitions. Zones that should hold every partition must
- * have capacity for that, but no zone gets capacity that it could only use by holding a partition
- * twice. The zone adjustment gives no peer more than 1.67 times its share.
+ * A peer's share is in proportion to its weight. Nobody can own more than every partition, so what
+ * a heavy peer cannot take goes to the others. Two goals then adjust the shares:
  *
- * The slack makes changes cheap. At exact shares any change pushes replicas around among peers that
- * have nothing to do with it; with some slack nearly all moves of a change go to or from the peer
- * that came or went.
+ * - Each partition should have some durable owners. So if Ada and Ben are the only servers among
+ *   many tabs, they need capacity for all those copies, whatever their weights are.
+ * - A partition's owners should be in different *zones* (failure domains). So a zone that should
+ *   hold every partition needs capacity for that, and no zone gets capacity that it could only use
+ *   by holding a partition twice. This adjustment gives no peer more than 1.67 times its share.
  *
- * `proportionalShares(total, weights, maxima, minima)` divides a total by weight, within each one's
- * bounds. `zones.of` has each peer's zone, and `zones.complete` the zones that should hold every
- * partition.
+ * The slack makes changes cheap. With exact shares every peer is full, so when one joins or leaves,
+ * replicas are pushed from peer to peer among those that have nothing to do with the change. With
+ * some slack, nearly all moves go to or from the peer that came or went.
+ *
+ * A *replica* is here one peer's copy of one partition. `proportionalShares(total, weights, maxima,
+ * minima)` divides a total by weight, within each one's bounds. `zones.of` has each peer's zone,
+ * and `zones.complete` the zones that should hold every partition.
  */
 
 import { proportionalShares } from './proportional-shares.ts'
@@ -172,6 +175,8 @@ function slackPerMille(
 ): number {
   const sizes = zoneSizes(zones)
   const copies = Math.ceil(owners / sizes.length)
+  // `copies` is the most owners of a partition that one zone needs to have. If every zone must have
+  // that many, partitions have no choice among zones, and the usual slack is enough.
   if (sizes.length * copies <= owners) return bounds.slackPerMille
   const largest = Math.max(0, ...zoneTotals(zones, shares).filter((_, zone) => at(sizes, zone) > 1))
   const usable = copies * partitions * UNIT

@@ -2,12 +2,15 @@
  * Weight correction for rendezvous hashing with N owners. A heavy peer's distances are multiplied
  * by a factor below 1, its *head start*, so that its load follows its weight.
  *
- * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of
- * weight 1. But a partition needs N distinct peers, and the first cannot be chosen again. So beside
- * twelve peers of weight 1, the heavy peer would be among a partition's three owners only three
- * times as often as each of them, and not four times. For all places but the first, this is the
- * coupon collector's problem: getting m of Q partitions takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1)
- * draws. The head start compensates for the extra draws.
+ * Each partition ranks the peers by a pseudo-random *distance*, and prefers the nearest as its
+ * owners. A peer gets one try at a short distance, a *token*, for each unit of its weight
+ * (`token.ts`). So a peer of weight 4 is the nearest four times as often as a peer of weight 1. But
+ * a partition needs N distinct peers, and the first cannot be chosen again. So beside twelve peers
+ * of weight 1, the heavy peer would be among a partition's three owners only three times as often
+ * as each of them, and not four times. The same happens in the coupon collector's problem, where a
+ * *draw* is wasted if it hits a coupon that one has already. For all owners but the first, getting
+ * m of Q partitions takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. A heavy peer needs a large m, and
+ * so wastes more draws. Its head start compensates for those.
  *
  * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares
  * its zone: it competes within the zone for one place, where tokens alone are fair.

@@ -1,6 +1,7 @@
 /**
- * Preference lists (the paper, section 4.3). A partition's *walk* is its order of preference among
- * the peers, nearest token first.
+ * Preference lists (the paper, section 4.3). Each peer has a pseudo-random *distance* from each
+ * partition, which is that of the nearest of its *tokens* (`token.ts`). A partition's *walk* is all
+ * peers in the order of that distance.
  *
  * The ring takes its owners from the front of this walk, within the peers' capacities; the
  * preference list of a partition is its owners followed by everybody else in walk order. A request

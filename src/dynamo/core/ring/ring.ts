@@ -6,11 +6,12 @@
  * without coordination; peers whose views differ by one member differ in few partitions. Nobody
  * claims, assigns or remembers anything.
  *
- * How: each partition has the peers in a walk order of its own (`token.ts`, `head-start.ts`), each
- * peer has a capacity (`capacity.ts`), and deferred acceptance makes the match
- * (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone that
- * should have one (`zones.ts`), then the others. A partition that finds none looks for a swap
- * (`augmenting-path.ts`).
+ * Each partition ranks the peers in a pseudo-random order of its own, its *walk* (`token.ts`,
+ * `head-start.ts`). Each peer has a *capacity*, the most partitions that it may own
+ * (`capacity.ts`). A stable matching then gives each partition the nearest peers that have capacity
+ * left (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone
+ * that should have one (`zones.ts`), then the others. A partition that finds no suitable peer with
+ * capacity gets one by a swap with other partitions (`augmenting-path.ts`).
  *
  * Priorities when goals conflict: N distinct owners, then durable ones, then that no peer owns more
  * than 1.67 times its share, then zones. An unmet goal becomes a warning.

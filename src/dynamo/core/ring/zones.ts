@@ -3,8 +3,9 @@
  * enough, and where N is enough for all zones, every partition has an owner in every zone.
  *
  * A peer without a zone counts as a zone of its own. But if all durable peers have a zone, only
- * named zones count. The other peers are then visitors in unknown places, and a new tab must not
- * take copies away from a zone.
+ * named zones count. The peers without one are then users' tabs, in unknown places. If each counted
+ * as a zone, one new tab could make the zones outnumber the owners. The rule that every named zone
+ * holds every partition would then lapse.
  */
 import type { RingMember } from './ring-options.ts'
 

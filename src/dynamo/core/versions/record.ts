@@ -182,8 +182,8 @@ export function maximalSiblings<Value extends ValueSize>(
   const latest = siblings.filter(({ request }) => !supersededRequests.has(request))
   // Requests can supersede each other in a cycle. Say that Ben overwrites Ada's write, and Ada
   // retries it with a context that includes Ben's. Each then lists the other, and hiding all listed
-  // requests would show no value at all. So a request is hidden only if it leads back from a
-  // sibling that nobody lists.
+  // requests would show no value at all. So the search starts at the siblings that nobody lists
+  // (`latest`), and hides only the requests that those have superseded, directly or through others.
   const seen = requestsUpTo(latest, held)
   return [...held].flatMap(([request, dots]) =>
     supersededRequests.has(request) && seen.has(request) ? [] : [withEarliestTime(dots)]

@@ -1,8 +1,9 @@
 /**
  * Rate-limits each client by the quotas in its ticket, and tracks the heaviest clients.
  *
- * A client has one account here, for what this peer serves and for what it forwards as a gateway.
- * The account outlasts a connection, so that dialling again gains nothing.
+ * A *ticket* is a client's signed access token. A client has one account here, both for what this
+ * peer serves itself and for what it forwards to other servers as the client's *gateway*. The
+ * account outlasts a connection, so that a client cannot reset its quota by reconnecting.
  */
 import { LeakyBucket } from '../../core/leaky-bucket.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -75,9 +75,10 @@ export class Rights extends Machine<RightsDependencies> {
   }
 
   /**
-   * Returns true if the peer may hand this copy off. A client may do so only with its own writes,
-   * and not where that would bypass the application's validator. Devices send their writes as puts
-   * anyway.
+   * Returns true if the peer may hand this copy off. A *handoff* merges a finished record, without
+   * the checks of a put. So a client may hand off only its own writes, and none at all if the
+   * application validates writes. (A grant with a *label* shows that it does, even if this server
+   * lacks the validator.) Devices send their writes as puts anyway.
    */
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
     if (this.dependencies.gate.isMember(peer)) return true

@@ -96,7 +96,8 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
           isReindexed: true
         }
       // The transfer of a partition to its new owners may have skipped the damaged row. Then this
-      // peer holds a copy that it does not own, and has no hint for it.
+      // peer holds a copy that it does not own, and that nothing would ever deliver. So it gets a
+      // hint for each owner.
       const owners = ownersOf(routing, key)
       const owed =
         owners.includes(routing.self) || hints.holds(key)

@@ -109,9 +109,10 @@ export class Delivery extends Machine<DeliveryDependencies> {
   }
 
   /**
-   * The most slices in flight. The user of a full replica is waiting for its copies, so small
+   * The most slices in flight. Between two idle servers that is the sliding window, and otherwise
+   * it is usually one. The exception is a full replica, whose user is waiting for its copies: small
    * slices to it are pipelined. No further slice begins once those in flight have half the bytes of
-   * a full slice. So they keep a slow link busy not much longer than a single full slice would.
+   * a full slice, so a request waits behind them not much longer than behind a single full slice.
    */
   get #slicesMax(): number {
     if (this.#mayUseFullSpeed) return this.#window

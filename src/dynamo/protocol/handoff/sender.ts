@@ -363,8 +363,9 @@ class Handover extends Machine<SenderDependencies> {
   }
 
   /**
-   * The index is sorted by hash, but a browser is far quicker if the copies come sorted by key. It
-   * then touches each page of its storage once, and only appends to the list on its screen.
+   * Lists many keys, and sorts them before any is sent. The index is sorted by hash, but the
+   * browser that receives the copies is far quicker if they come sorted by key. It then touches
+   * each page of its storage once, and only appends to the list on its screen.
    */
   *#listInKeyOrder(missing: Missing[]): Task {
     while (this.#ranges.length > 0 && missing.length < inKeyOrder.keysMax) {
@@ -373,7 +374,8 @@ class Handover extends Machine<SenderDependencies> {
         isDense ? this.#listDensely(missing) : this.#list(missing)
       )
       if (!isRead) yield* this.io.sleep(storageRetryMs)
-      // This merges the page into the sorted keys. One sort of them all would be a long task.
+      // Sorting after each page is cheap, because the earlier keys are sorted already. One sort of
+      // them all at the end would block the page's main thread for long.
       missing.sort((a, b) => compareBytes(a.key, b.key))
     }
   }

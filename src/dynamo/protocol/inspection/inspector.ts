@@ -118,7 +118,10 @@ export class Inspector extends Machine<
         }
   }
 
-  /** The keys that have a value, and of each list only the first. `last` is empty at the end. */
+  /**
+   * Lists the next keys that have a value, for browsing. Of each list it gives only the first item.
+   * The reply's `last` is where the next request goes on, and is empty at the end.
+   */
   *#names(after: Uint8Array): Task<Findings> {
     const keys: KeyStats[] = []
     let last = after

@@ -1,12 +1,16 @@
 /**
- * The keys of the *meta rows*, in which a storage keeps its peer's own state. These are read only
- * by a running peer, and `storage-layout.ts` has those that a starting page reads too.
+ * The keys of the *meta rows*, in which a storage keeps its peer's own state. Only the engine reads
+ * the rows that are named here. A starting page reads a few others before the engine has loaded,
+ * and their keys are in `storage-layout.ts`.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { BatchOperation } from './effect.ts'
 import { metaKey } from './storage-layout.ts'
 
-/** Key of the second copy of a meta row that no other peer could restore. */
+/**
+ * Some meta rows are stored twice, because no other peer could restore them after damage. This is
+ * the key of the second copy.
+ */
 export function spareKey(name: string): Uint8Array {
   return encodeUtf8(`z${name}`)
 }

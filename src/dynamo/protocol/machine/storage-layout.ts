@@ -65,9 +65,11 @@ export const prefixes: {
 }
 
 /**
- * A replica's row for a key. The replica's id and `epoch` together are the actor under which this
- * copy numbers (*mints*) its writes. `epoch` and `minted` are never replicated. A copy that forgot
- * its own dots begins a new epoch, so that it gives no number out twice.
+ * A replica's row for a key. `record` has the key's values and vector clock. The other two fields
+ * are how this peer numbers (*mints*) its own writes of the key, and are never replicated. The
+ * replica's id and `epoch` together are its actor in the vector clock. A copy that has forgotten
+ * which numbers it gave out begins a new epoch, and so becomes a new actor, which cannot repeat
+ * any.
  */
 export interface LocalRow {
   readonly epoch: number
@@ -163,8 +165,8 @@ export function encodeNumber(value: number): Uint8Array {
 }
 
 /**
- * Tells a start that there may be expiring values. They have rows like those of tombstones, for
- * `store/engine/driver/expiry.ts`.
+ * A flag row that is written with each value that expires. It tells the next start that there may
+ * be such values to delete (`store/engine/driver/expiry.ts`).
  */
 export const expiryMark: BatchOperation = {
   type: 'put',

@@ -27,9 +27,9 @@ export function spawn<Result>(
   done?: (result: Result) => void,
   isStopped?: () => boolean
 ): void {
-  // This is a trampoline. `resume` and `fail` queue the task's next stretch, and the loop runs it
-  // up to its next wait, which it then begins. If that wait ends at once, the running loop takes
-  // the next stretch, so that the stack does not grow.
+  // This is a trampoline. `resume` and `fail` queue a continuation of the task. The loop runs it up
+  // to the task's next wait, and then starts that wait. If the wait ends at once, its `resume` only
+  // queues the next continuation for the loop that is running, so the stack does not grow.
   const continuations: (() => IteratorResult<Wait, Result>)[] = []
   let isInLoop = false
   const advance = (continuation: (typeof continuations)[number]): void => {

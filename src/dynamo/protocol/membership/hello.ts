@@ -88,7 +88,8 @@ export const helloCodec = codecOf('a hello', {
 
 /**
  * The records that a server adds to its hello, once it has admitted the peer with this greeting. A
- * new client makes no request before it knows the members, and asking takes it two round trips.
+ * new client makes no request before it knows the members. Asking for them would take two more
+ * round trips, so the hello brings the whole view if that is small.
  */
 export function membersFor({ member }: Greeting, view: MembershipView): readonly MemberRecord[] {
   const isNewClient = member.status === 'joining' && termsOf(member.ticket)?.role === 'client'

@@ -1,5 +1,6 @@
 /**
- * Adaptive reply timeouts, by peer.
+ * Adaptive reply timeouts, by peer. Requests and the failure detector ask `dueMs` when a reply
+ * counts as overdue. A fixed timeout would be too long for a data centre, or too short for a phone.
  *
  * A timeout has three parts. The round trip is measured as in TCP (RFC 6298: the smoothed time plus
  * four times its variation). The caller names the time for the peer's work. Transfer time is not
@@ -19,8 +20,8 @@ const outlierFactorMax = 2
 /** The work time that this cap assumes, so that it also applies to the first sample. */
 const usualWorkMs = 1000
 /**
- * No link is slower. Later replies come in bursts from a peer that was suspended, and are not
- * measured.
+ * No link is assumed to be slower than this. A reply that takes longer comes from a peer that was
+ * suspended meanwhile, and is not measured.
  */
 const roundTripMsMax = 15_000
 /** A transfer has ended after this long without a part. One part takes 2 s at 64 kbit/s. */

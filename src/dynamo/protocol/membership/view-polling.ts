@@ -53,8 +53,9 @@ export class ViewPolling extends Machine<ViewPollingDependencies> {
   }
 
   #isDue(everyMs: number): boolean {
-    // Comparisons also keep the cluster time running, which stops after a silence of a 24th of the
-    // tombstones' grace period. So they are due at least four times as often as that.
+    // Comparisons also count as contact, which keeps the *cluster time* running, the clock by which
+    // tombstones age. It stops after no contact for a 24th of the tombstones' grace period. So
+    // comparisons are due at least four times as often as that.
     if (this.nowMs - this.#comparedMs < Math.min(everyMs, this.dependencies.time.graceMs / 96))
       return false
     this.#comparedMs = this.nowMs

@@ -2,15 +2,16 @@
  * Chooses the *neighbours*, to which a peer stays connected. All other members are *distant*, and
  * are dialled on demand.
  *
- * In a small cluster every member is a neighbour. Beyond the limit there are three kinds. Co-owners
- * exchange data all the time. The two adjacent members in the sorted list keep the cluster
- * connected. Pseudo-random members, for which the hash of both peer ids is low, spread gossip in a
- * few hops over a logarithmic number of connections.
+ * In a small cluster every member is a neighbour. Beyond the limit there are three kinds.
+ * Co-owners, which share a partition with this peer, exchange data with it all the time. The two
+ * adjacent members in the sorted list keep the cluster connected. Pseudo-random members, for which
+ * the hash of both peer ids is low, spread gossip in a few hops over a logarithmic number of
+ * connections.
  *
- * The hash is symmetric, so peers with the same view choose each other. If the limit cuts one
- * peer's list, the other keeps the connection. The hash does not depend on other members, so a join
- * or a leave changes few neighbours. Chord's fingers (Stoica et al. 2001), taken at fixed distances
- * in the list, would change at every peer with each join.
+ * The hash is symmetric, so peers with the same view choose each other. If Ada's list is cut off at
+ * the limit before Ben, he still has her in his, and keeps the connection open. The hash does not
+ * depend on other members, so a join or a leave changes few neighbours. Chord's fingers (Stoica et
+ * al. 2001), taken at fixed distances in the list, would change at every peer with each join.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { relayReservationsMax } from '../../core/limits.ts'

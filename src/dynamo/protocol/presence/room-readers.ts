@@ -16,8 +16,9 @@ import { presenceMs } from './visitor-table.ts'
  */
 const batchEveryMs = 80
 /**
- * The slowest link that is assumed. Small messages overtake a large one, so a reader may miss a
- * batch that is still on its way. It is sent again only when even this link has had time for it.
+ * The slowest link that is assumed. The small answer to a renewal can overtake a large batch, so a
+ * reader may report a batch as missing that is still on its way. A batch is therefore sent again
+ * only after even this link would have had time for it.
  */
 const slowBytesPerMs = 4
 

@@ -39,7 +39,10 @@ export class Rooms extends Machine<VisitedDependencies> {
     return this.#visited.get(toMapKey(room))
   }
 
-  /** The ring has changed, or this peer has become reachable or unreachable. */
+  /**
+   * Lets each room choose its host anew. Call it without an argument when the ring has changed, or
+   * with a `peer` that has become reachable or unreachable.
+   */
   review(peer?: PeerId): void {
     if (this.size === 0 || (peer !== undefined && !this.dependencies.routing.ring().isMember(peer)))
       return

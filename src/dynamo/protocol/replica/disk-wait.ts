@@ -159,6 +159,7 @@ export class DiskWait {
     if (oldestMs <= queuedFactor * quickestMs) return oldestMs
     // The writes of one commit are reported one by one. So just after a write of this round has
     // ended, the others that seem open may be stored already, and are not counted as a backlog.
+    // "Just after" is a tenth of the longest pause between two ends in this round (`longestGapMs`).
     const isRoundOpen = nowMs - oldestMs <= this.#round.sinceMs
     if (isRoundOpen && silentMs < this.#round.longestGapMs / 10) return silentMs
     // Only the share of a write's time that is no fixed cost grows with the backlog.

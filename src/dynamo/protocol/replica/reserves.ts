@@ -67,10 +67,11 @@ export class Reserves extends Machine<ReservesDependencies> {
   readonly #excess = new RecentMap<string, RequestId>(reserveUsersMax)
 
   /**
-   * True if a client's offline write may result in `record`, although that exceeds the limits of a
-   * put. Any number of devices may have edited one key while they were offline. But a client can
-   * declare every put an offline write. So each client gets only one such sibling, and a read must
-   * still be able to return them all.
+   * True if a client's offline write may result in `record`, although that has more siblings or
+   * bytes than a put may leave. Any number of devices may have edited one key while they were
+   * offline, and their writes must not be lost. But a malicious client can declare every put an
+   * offline write. So each client gets only one such sibling for each key, and only while a read
+   * can still return all siblings.
    */
   takeExcess(client: PeerId, key: Uint8Array, request: RequestId, record: StoredRecord): boolean {
     const usageKey = [client, toMapKey(key)].join()

@@ -5,7 +5,8 @@
  * Say that a tab has sent a put to Ada. The tab's *patience*, the wait after which a put counts as
  * late (`coordinator-health.ts`), runs out without an answer. It then sends the same request to
  * Ben, another owner, and takes the first acknowledgement. Each of the two collects a whole quorum
- * by itself. `README.md` says why the write still counts once.
+ * by itself. Both attempts have the same request id, so readers still see one write (the folder's
+ * `README.md` has the details).
  *
  * {@link HedgeTimer} finds the moment, and {@link HedgeBudget} limits how many puts are hedged.
  */
@@ -46,9 +47,10 @@ export class HedgeBudget {
   }
 
   /**
-   * Takes a token. A coordinator may hang with more puts than there are tokens. While another owner
-   * is known to be quick, the ring is not overloaded, so those puts may borrow from the puts to
-   * come.
+   * Takes a token, or returns false. A coordinator may hang with more puts open than there are
+   * tokens. If another owner is known to be quick, the ring is not overloaded, and hedging them all
+   * is safe. The caller then passes `mayBorrow`, and the bucket goes into debt, which later puts
+   * pay back.
    */
   take(mayBorrow: boolean): boolean {
     if (this.#tokens < (mayBorrow ? 1 - budget.most : 1)) return false
@@ -110,8 +112,9 @@ export class HedgeTimer extends Machine<HedgeTimerDependencies> {
       this.#state = 'late'
       if (this.#coordinator !== self) health.late(this.#coordinator)
     }
-    // If this peer coordinates and its disk is healthy, it is waiting for replicas. Any other
-    // coordinator would wait too.
+    // Only a put whose coordinator is *avoided* for being slow is hedged. A remote coordinator has
+    // just been marked so. If this peer coordinates and its own disk is healthy, the put is waiting
+    // for the replicas, and any other coordinator would wait for them too.
     if (!health.isAvoided(this.#coordinator, this.#owners) || this.#hedge() === 'not yet')
       this.#checkAfter(waitedMs / 4)
   }

@@ -216,8 +216,9 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     const { routing, unshared, deferredCopies } = this.dependencies
     if (!wasAsked(this.tally, from)) return
     this.recordReply(from, status === 'ok')
-    // The caller has had to wait for this peer, so copies for it are no longer held back. The
-    // owners that are usually faster may be hanging or refusing.
+    // If the put has not been answered yet, its caller was waiting for this peer. The owners that
+    // are usually faster may be hanging or refusing, so copies for this peer are no longer held
+    // back for batching.
     if (!this.isSettled) deferredCopies.release(from)
     this.#wasShed ||= status === 'overloaded'
     if (status !== 'ok') return this.#refusedBy(from, status)
@@ -344,7 +345,8 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     if (!routing.isReachable(from)) return true
     const isQuorumAtRisk = isShort(this.tally)
     if (!isQuorumAtRisk) return !shedding.isBacklogged && !shedding.isRecovering
-    // Until this server has missed a deadline itself, the slow owner may just have a hung disk.
+    // The quorum is at risk. Until this server has missed a deadline itself (`isRecovering`), the
+    // slow owner may just have a hung disk, so a fallback is free. After that it costs a token.
     return !(shedding.isBacklogged && shedding.isRecovering) || fallbacks.take()
   }
 
@@ -374,7 +376,8 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   /** Three kinds of refusal are worth another attempt. After any other, the peer is replaced. */
   #refusedBy(from: PeerId, status: ReplicaStatus): void {
     if (status === 'failed' && from === this.#from && this.#callerHasValue) {
-      // Its caller has stopped waiting, so it has forgotten the value.
+      // The caller's peer was sent its copy without the value. But it has stopped waiting for the
+      // put, and so has forgotten the value. It is sent the whole copy.
       this.#callerHasValue = false
       return this.#sendTo(from)
     }

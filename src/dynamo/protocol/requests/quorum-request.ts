@@ -34,7 +34,10 @@ export abstract class QuorumRequest<
   /** True once the caller has its answer. The request may still wait for the other replies. */
   isSettled = false
   protected readonly partition: number
-  /** Until then, a request that is short of replies waits for peers to come back. */
+  /**
+   * Until this time, about a second after its start, a request with too few replies does not fail,
+   * but waits for unreachable peers to come back.
+   */
   protected readonly waitUntilMs: number
   protected readonly sentAtMs: Map<PeerId, number> = new Map()
   /** Peers that were given up and may still reply. */

@@ -3,8 +3,11 @@
  * replies are merged.
  *
  * All replies to a client pass through its *gateway*, the server that it is connected to. If the
- * gateway is an owner, only the gateway sends values, and the other owners send digests. So a page
- * crosses a phone's link once.
+ * gateway is an owner, only the gateway sends values, and the other owners send *digests*: their
+ * records with only the sizes of the values. So a page crosses a phone's link once.
+ *
+ * The base class `QuorumRead` asks the owners and counts their replies. This class builds the
+ * requests, and merges the replies into one page.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'

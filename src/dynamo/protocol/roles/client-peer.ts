@@ -23,7 +23,10 @@ export class ClientPeer extends CommonPeer {
     this.io.report({ type: 'indexed' })
   }
 
-  /** As for a member, leaving ends only in contact with the cluster. */
+  /**
+   * Leaves the cluster. Like a member, a client finishes leaving only while it reaches a member.
+   * Until then it stays `leaving`, and `peerReachable` calls this again.
+   */
   leave(): void {
     if (this.status === 'left') return
     this.membership.setStatus('leaving')

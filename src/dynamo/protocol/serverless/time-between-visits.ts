@@ -1,10 +1,10 @@
 /**
  * Adds the time between two visits to the cluster time (`membership/cluster-time.ts`).
  *
- * Tombstones age in cluster time, which passes while members are in contact. Friends who meet for a
- * minute each day would need four years to fill a grace period of one day. (The *grace period* is
- * how long a tombstone is kept.) So a full replica also counts the time that its wall clock has
- * gone on since its last visit.
+ * Tombstones are kept for a *grace period* of cluster time, which passes only while members are in
+ * contact. Friends who meet for a minute each day would need four years to fill a grace period of
+ * one day. So a full replica also counts the time that its wall clock has gone on since its last
+ * visit.
  *
  * That clock may be wrong, so one pause counts for a quarter of the grace period at most. A tombstone
  * that is reaped early loses nothing, because its grave stays.
@@ -30,9 +30,9 @@ export function* countTimeSinceLastVisit(io: Io, time: ClusterTime): Task {
   const wallMs = Math.max(Math.floor(io.now.wallMs), 0)
   if (last !== undefined) {
     const pauseMs = Math.min(Math.max(wallMs - last.wallMs, 0), time.graceMs / 4)
-    // The pause is added to the cluster time of the last visit, and not to the present one. Ben may
-    // have counted the same pause, and Ada may have adopted his time already. It must not count
-    // twice.
+    // The pause is added to the cluster time of the last visit, and not to the present one. Another
+    // member may have counted the same pause, and this peer may have adopted that member's time
+    // already. The pause must not count twice.
     time.advanceTo(io.now, last.timeMs + pauseMs, last.countedMs + pauseMs)
   }
   const visit = { wallMs, timeMs: time.at(io.now), countedMs: time.counted(io.now) }
