@@ -37,7 +37,10 @@ export function beginFirstVisit(tab: Tab): FirstVisit {
   })
 }
 
-/** An edit that waits for the engine is only in memory, so the browser asks before a reload. */
+/**
+ * While the page waits for the engine, its edits are only in memory. So the browser is told to ask
+ * the user before she reloads or closes the page.
+ */
 function warnOfWaitingEdits(tab: Tab): void {
   const warn = (event: Event): void => event.preventDefault()
   tab.sync.listeners.add(() => {

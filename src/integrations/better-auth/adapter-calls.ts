@@ -19,7 +19,10 @@ interface CallDependencies {
   readonly beforeWrite: (table: string) => void
   /** Resolves when what has been written would survive the loss of this machine. */
   readonly awaitBackup: () => Promise<void> | undefined
-  /** Ends the matching session as soon as a majority is reached. */
+  /**
+   * Queues the sign-out of the matching session, for a server that reaches no majority now. The
+   * session is removed as soon as it does (`sign-outs.ts`).
+   */
   readonly signOutLater: (where: Where) => Promise<void>
 }
 
@@ -139,7 +142,10 @@ function mustAwaitBackup(table: string, isRemoval: boolean): boolean {
   return table !== 'rateLimit'
 }
 
-/** Better Auth converts a single value to its stored form, but not the values of `in`. */
+/**
+ * Better Auth converts a single value to its stored form, such as a date to a text. It does not do
+ * so for the list of an `in` condition, so that is done here.
+ */
 const whereOf = ({ where = [] }: Call): Where =>
   where.map(condition =>
     Array.isArray(condition.value)

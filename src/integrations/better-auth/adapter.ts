@@ -82,7 +82,8 @@ export function dynameshAdapter(
     const tables = new Tables(store, schema, (table, row) =>
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
-    // An island reads through `local`, and queues its sign-outs until it is connected again.
+    // A server that is cut off reads through `local`, which asks only its own replica. It cannot
+    // remove a session, so it queues its sign-outs until it is connected again.
     const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
     const signOuts = new SignOuts(store, id => tables.remove('session', id, []))
     // Sign-outs may still be queued, if the machine has restarted during an outage.

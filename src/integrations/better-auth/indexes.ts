@@ -1,10 +1,14 @@
 /**
- * The secondary indexes of one of Better Auth's tables, for `tables.ts`. An index is a list with
- * one *entry* for each row, named `HASH/ROW_ID`. The hash is that of the indexed values, so an
- * entry reveals no address or token. An entry is written before its row and deleted after it, so an
- * index may name too many rows, but never too few.
+ * The secondary indexes of one of Better Auth's tables, for `tables.ts`. They let a login find a
+ * user by her address, for example, without a scan of all users.
  *
- * The *catalog* is one key that lists the table's indexes for all servers. To *fence* a row is to
+ * An index is a list with one *entry* for each row, named `HASH/ROW_ID`. The hash is that of the
+ * indexed values, so an entry reveals no address or token. No transaction covers both a row and its
+ * entries. So an entry is written before its row and deleted after it: an index may name too many
+ * rows, but never too few, and a query checks each row that it names.
+ *
+ * The *catalog* is one key that lists the table's indexes for all servers. A new index is
+ * *backfilled* with the rows that exist already. A row changes by Paxos, and to *fence* it is to
  * read it so that a change in flight either takes effect or must retry (`register.ts`).
  */
 import type { Context } from '../../store/api/keys.ts'
@@ -66,16 +70,21 @@ export class Indexes {
     const { peer } = this.#store
     const { read, write } = majorityOf(peer)
     const { siblings, context } = await peer.get(entry, read)
-    // A change that shortens a row's life may still fail, so the entry keeps the later expiry. A
-    // tombstone counts as 0, and so extends nothing.
+    // An entry expires with its row. It is written before the row's change, which may still fail.
+    // If that change shortens the row's life and fails, the entry must not expire before the row.
+    // So it keeps the later expiry. A tombstone counts as 0, and so extends nothing.
     const earlier = siblings.map(({ value, expiresAt = Infinity }) => (value ? expiresAt : 0))
     await peer.put(entry, context, '', { ...write, expiresAt: Math.max(expiresAtMs, ...earlier) })
   }
 
   /**
-   * Deletes those of these index entries that the row does not need. The entries are read before
-   * the row is fenced. So a concurrent change that needs one writes it again, and the delete does
-   * not supersede that write.
+   * Deletes those of these index entries that the row does not need.
+   *
+   * The order makes that safe against a concurrent change. Say that Ada changes her address back to
+   * the old one, while the old entry is being deleted here. The entries are read first, and the row
+   * is fenced afterwards. If her change has taken effect by then, the entry is needed, and stays.
+   * If not, the fence makes her change retry, and it writes the entry again. The delete has the
+   * context of the earlier read, so it does not supersede that write.
    */
   async deleteStaleEntries(register: Register, entries: readonly Key[]): Promise<void> {
     const { peer } = this.#store
@@ -157,15 +166,16 @@ export class Indexes {
       .map(({ fields }) => fields)
       .filter(fields => catalog.get(fields.join(',')) !== true)
     if (missing.length === 0) return
-    // From this write on, all servers make the entries of the rows that they change.
+    // Once the index is in the catalog, all servers write its entries for the rows that they
+    // change. The backfill then covers the older rows.
     await this.#addToCatalog(missing, false)
     await this.#backfill(missing)
     await this.#addToCatalog(missing, true)
   }
 
   /**
-   * Reads the catalog. It only grows, so its siblings merge: the sort lets "built" win over "not
-   * built".
+   * Reads the catalog. Indexes are only ever added or marked as built, so concurrent versions of
+   * the catalog are simply joined. The sort lets "built" win over "not built".
    */
   async #readCatalog(): Promise<{ readonly catalog: Catalog; readonly context: Context }> {
     const { peer } = this.#store

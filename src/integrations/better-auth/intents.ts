@@ -15,7 +15,8 @@ export interface Intent {
   /** The index entries that the row may not need. */
   readonly entries: readonly Key[]
   /**
-   * The row's values that foreign keys refer to. If the row is gone, its delete cascades by them.
+   * Only for a removal: the row's values that foreign keys refer to, such as a user's id. Once the
+   * row is gone, the clean-up finds the rows that depend on it by these values.
    */
   readonly referred: Readonly<Record<string, unknown>>
 }

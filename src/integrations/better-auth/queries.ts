@@ -2,9 +2,11 @@
  * Runs the queries of Better Auth on `tables.ts`, alone or as the steps of one of its transactions.
  *
  * The store has no transactions, so each step takes effect by itself, and a failure undoes the
- * steps (`undo-log.ts`). A crash undoes nothing, and a user without a password would then block her
- * address. So a transaction keeps a new user in memory (the *pending user*) until it creates the
- * first row that refers to her, and stores the two together.
+ * steps (`undo-log.ts`). A crash undoes nothing, which matters most for a sign-up. It creates Ada's
+ * user, and then the row with her password. After a crash in between she could not log in, and
+ * could not sign up again either, because her address is taken. So a transaction keeps a new user
+ * in memory (the *pending user*) until it creates the first row that refers to her, and stores the
+ * two together.
  */
 import { forEachConcurrently, requestsAtOnce } from '../../store/support/semaphore.ts'
 import { userTable, type Row, type Schema } from './schema.ts'
@@ -51,8 +53,8 @@ export class Queries {
     if (user !== undefined && refersToUser === true) {
       this.#pendingUser = undefined
       await this.#tables.signUp(user, table, row)
-      // A rollback runs backwards, and so removes the user first. A crash during it then leaves no
-      // user without a password.
+      // A rollback undoes the steps in reverse order. The user is logged last, so that she is
+      // removed first. A crash during the rollback then leaves no user without a password.
       this.#undoLog?.add({ table, after: row })
       return this.#undoLog?.add({ table: userTable, after: user })
     }
@@ -154,7 +156,10 @@ export class Queries {
       : []
   }
 
-  /** Within a login, Better Auth scans for expired tokens. The store deletes those by itself. */
+  /**
+   * True for the query by which Better Auth looks for expired tokens during a login. It would scan
+   * the whole table, and the store deletes those tokens by itself, so it is answered with no rows.
+   */
   #isExpirySweep(table: string, [only, ...others]: Where): boolean {
     if (table !== 'verification' || only?.operator !== 'lt' || others.length > 0) return false
     return (

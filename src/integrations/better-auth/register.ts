@@ -1,11 +1,21 @@
 /**
  * A linearizable *register*: one key that holds one row of a table (`tables.ts`), and changes by
- * compare-and-swap. It uses the Paxos of `app/agree`. A *round* of Paxos first stores a *promise*
- * of a higher ballot, and then a value, each at a majority. The value's *lineage* lists the ballots
- * of the proposals that it was made from.
+ * compare-and-swap. A plain put would not do for accounts: if two servers used one reset token at
+ * once, both would succeed.
  *
- * There are two additions (see `README.md`). An agreed state is marked, so that one `get` reads it.
- * And the key of a removed row is deleted.
+ * It uses the Paxos of `app/agree`. A server that wants to change the row is a *proposer*. In each
+ * *round*, it picks a *ballot*, which is a round number with a tie-breaker. It stores a *promise*
+ * of that ballot, and then the new value, each at a majority. If a higher ballot gets in between,
+ * the proposer is *outbid*, and tries another round. A round that seemed lost may still have taken
+ * effect. So the value has a *lineage*, which lists the ballots of the proposals that it was made
+ * from.
+ *
+ * This file adds two things to that Paxos (see `README.md`):
+ *
+ * - A state that a majority has accepted is marked as *agreed*, so that a later read needs one
+ *   `get`, and no round.
+ * - The key of a removed row is deleted, so that its bytes do not stay. The last ballot must
+ *   outlast that, and is kept in the request id of the delete.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -72,11 +82,14 @@ interface Proposal extends Changed {
 interface Reading {
   readonly state: RowState
   readonly context: Context
-  /** True if a late write has put the bytes of a removed row beside its tombstone. */
+  /** True if the row is removed, but a late write has put its old bytes beside the tombstone. */
   readonly hasStaleRow: boolean
 }
 
-/** Only a crash or a race leaves ballots without a row. They outlast a server's outage. */
+/**
+ * How long a key that has only ballots, and no row, is kept. Only a crash or a race leaves such a
+ * key. The time is long enough to outlast a server's outage.
+ */
 const ballotsKeptMs = 7 * 24 * 3_600_000
 /**
  * A tombstone has no value, so its Paxos state is in the first 24 digits of its request id: whether
@@ -108,8 +121,9 @@ export class Register {
   async read(item?: Item): Promise<Stored | undefined> {
     const { state, hasStaleRow } = item === undefined ? await this.#read() : readingOf(item)
     if (state.isAgreed === true && !hasStaleRow) return rowIn(state.value)
-    // A server that is cut off returns what it has. The link may have failed while Ada's login was
-    // being extended, and no Paxos round can settle that now.
+    // The state is not marked as agreed, so a change may be under way, and it takes a Paxos round
+    // to settle that. A server that is cut off cannot run one, and returns what it has. Otherwise
+    // Ada would be locked out if the connection had failed just while her login was being extended.
     if (this.#store.isLocal === true) return rowIn(state.value)
     return this.#withMutex(() => this.#fenceAs(this.#store.peer))
   }
@@ -118,15 +132,16 @@ export class Register {
    * Reads the row with a higher ballot. A change in flight either takes effect now, or must retry.
    */
   fence(): Promise<Stored | undefined> {
-    // This bypasses the mutex, because two changes may fence each other and would deadlock. So it
-    // proposes as an author of its own.
+    // This bypasses the mutex. Two changes in this process may each hold the mutex of their own row
+    // and fence the other's, and would deadlock. Without the mutex it may run beside another
+    // proposal of this peer, so it needs an author of its own.
     return this.#fenceAs({})
   }
 
   /**
    * Implements `fence`. `author` is an object whose identity stands for the proposer. A value's
-   * lineage (`app/agree/ballots.ts`) holds only a few proposers, so a flood of reads must share
-   * one.
+   * lineage (`app/agree/ballots.ts`) remembers only a few proposers. So ordinary reads share the
+   * peer as their author, or a flood of them would push all others out of it.
    */
   async #fenceAs(author: object): Promise<Stored | undefined> {
     const { state, hasStaleRow } = await this.#read()
@@ -140,9 +155,9 @@ export class Register {
   }
 
   /**
-   * Lets the proposer who has outbid this one finish. A busy back end begins each change with the
-   * shortest backoff. Without this wait, it would always outbid the other back ends, and starve
-   * them.
+   * Waits until the proposer who has outbid this one has finished. A proposer that loses backs off
+   * for longer each time, while a busy back end begins each of its changes with the shortest
+   * backoff. Without this wait, that back end would always outbid the others, and starve them.
    */
   #yieldTo(rival: Ballot): Promise<void> {
     return this.#pollUntil(
@@ -177,9 +192,10 @@ export class Register {
         read: async () => (lastReading = await this.#read()),
         write: (state, context) => this.#write(state as RowState, context),
         beforeRetry: () => this.#yieldTo(lastReading.state.promised),
-        // Ada's and Ben's servers both wait for a third proposer, go on together, and read the same
-        // promise. The one that has lost more rounds then bids higher. Otherwise both would bid the
-        // same round, and the one with the lower author id would lose every time.
+        // A proposer bids higher the more rounds it has lost. Say that Ada's and Ben's servers both
+        // wait for a third proposer, go on together, and read the same promise. If both simply bid
+        // the next round, the tie-breaker would decide, and the server with the lower author id
+        // would lose every time.
         ballotAbove: ([round], roundsLost) => [
           round + 1 + roundsLost,
           authorOf(author, environment) + toHex(environment.randomBytes(2))
@@ -196,9 +212,11 @@ export class Register {
       return changed.after ?? 'removing'
     })
     const isRemover = changed.before !== undefined && changed.after === undefined
-    // A key without a row is deleted, except that only its remover deletes one that is `removing`.
+    // A key without a row is deleted. One that is `removing` is deleted only by its remover,
+    // because the delete erases the lineage, from which the remover learns that it has succeeded.
     const mustDeleteKey = value === 'removing' ? isRemover : rowIn(value) === undefined
-    // The change has taken effect. If this fails, the next reader marks the state.
+    // The change has taken effect, so a failure of this last step is ignored. The next reader then
+    // runs a round, and completes it.
     await (mustDeleteKey ? this.#delete(lastReading) : this.#markAgreed(lastReading)).catch(
       () => undefined
     )
@@ -250,9 +268,15 @@ const rowIn = (value: Value): Stored | undefined => (typeof value === 'object' ?
 
 /**
  * Finds the earlier proposal of a call that has taken effect, although its round seemed lost.
+ * `proposals` are the call's earlier rounds, and `value` and `lineage` are what the key has now.
  *
- * A deleted key has no lineage. Only the remover deletes a key, so a removal or an update that
- * finds the key deleted has lost. But an insert cannot tell whether the removed row was its own.
+ * Usually `appliedProposalOf` answers that from the lineage. But a deleted key has no lineage, so
+ * if there is no row, it depends on what the call has proposed:
+ *
+ * - A removal or an update has lost, unless the lineage names it. Only the remover deletes a key,
+ *   so if this call had removed the row, the key would not be deleted yet.
+ * - An insert cannot tell. Its row may have been stored, and then removed by somebody else. So it
+ *   is left to `appliedProposalOf`, as if there were a row.
  */
 function earlierSuccessOf(
   proposals: readonly Proposal[],

@@ -65,9 +65,9 @@ export class SignOuts {
   async #removeAll(): Promise<void> {
     const { peer } = this.#store
     const queue = queueOf(this.#store)
-    // After an outage, only this machine may have an item, and a majority read need not include
-    // this machine. So its own replica is read first. That happens only then, because such a read
-    // logs a warning of its weak quorum.
+    // A sign-out that was queued during an outage may be only on this machine, and a majority read
+    // need not include this machine. So its own replica is read first. That is done only after an
+    // outage, because such a read logs a warning of its weak quorum.
     for (const isLocal of this.#hasMetOutage ? [true, false] : [false])
       for await (const { itemText = '', context } of itemsOf({ ...this.#store, isLocal }, queue)) {
         await this.#remove(itemText)

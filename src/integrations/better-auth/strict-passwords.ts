@@ -15,7 +15,10 @@ interface User {
 
 /** Longer than a login takes, with a margin for clock skew. */
 const recentChangeMs = 600_000
-/** Whose password a request resets. Its token is gone when the request has succeeded. */
+/**
+ * The user whose password a request resets, by the request's context. She is looked up before the
+ * reset, because its token is gone afterwards.
+ */
 const resetUsers = new WeakMap<object, string>()
 
 const fieldsOf = (input: unknown): Fields => Object(input) as Fields
@@ -56,7 +59,8 @@ async function revokeEarlierAccess(
   const { id, email, phoneNumber } = user
   const model = 'verification'
   await adapter.deleteMany({ model, where: [{ field: 'value', value: id }] })
-  // A magic link has the address as it was typed, and may have a name after it.
+  // A magic link is stored as JSON with the address as it was typed, and may have a name after it.
+  // So it is matched by its beginning, without the closing brace, and in any case.
   const magicLink = JSON.stringify({ type: 'magic-link', email }).slice(0, -1)
   await adapter.deleteMany({
     model,
@@ -86,7 +90,9 @@ const afterLogin = createAuthMiddleware(async ({ context, body }) => {
   throw APIError.from('UNAUTHORIZED', BASE_ERROR_CODES.INVALID_EMAIL_OR_PASSWORD)
 })
 
-/** Better Auth revokes only the first hundred sessions. */
+/**
+ * Better Auth's "revoke other sessions" ends only the first hundred of them. This ends the rest.
+ */
 const afterRevokingOthers = createAuthMiddleware(async request => {
   const login = isAPIError(request.context.returned) ? null : await getSessionFromCtx(request)
   if (login === null) return

@@ -1,10 +1,19 @@
 /**
  * Relational tables on the key-value store, with unique constraints and foreign keys, for the
- * queries of Better Auth. No transaction spans two rows. `README.md` has the design.
+ * queries of Better Auth. No transaction spans two rows, so the order of the writes keeps the
+ * tables consistent. `README.md` has the design.
  *
  * Each row is a *register*, which is one key that changes by Paxos (`register.ts`). To *fence* a
- * row is to read it so that a change in flight either takes effect or must retry. An *intent
- * record* says what to clean up if a crash interrupts a change (`intents.ts`).
+ * row is to read it so that a change in flight either takes effect or must retry. An *index entry*
+ * is a further key that leads from a field's value to a row (`indexes.ts`). An *intent record* says
+ * what to clean up if a crash interrupts a change (`intents.ts`).
+ *
+ * Every insert, update and removal goes through `#write`, in these steps:
+ *
+ * 1. Store the intent record.
+ * 2. Write the new index entries, and check the unique constraints by them.
+ * 3. Let Paxos agree on the row.
+ * 4. Clean up: delete the stale index entries, cascade a removal, and delete the intent record.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -140,8 +149,9 @@ export class Tables {
     if (await this.first(userTable, [{ field: 'id', value: user.id }]))
       throw uniqueViolation(userTable, ['id'])
     const intent = { table: userTable, id: user.id, entries: [], referred: { id: user.id } }
-    // Crash recovery takes an old intent for abandoned, and removes the login's row. So a slow
-    // sign-up gives up well before that, and leaves no user who cannot log in.
+    // Crash recovery takes an old intent for abandoned, and removes the row with the password. If a
+    // very slow sign-up stored its user after that, she could not log in. So a sign-up gives up
+    // well before its intent is that old.
     const deadlineMs = environment.wallMs() + abandonedAfterMs / 2
     const deleteIntent = await writeIntent(this.#store, intent, 'sign-up')
     try {
@@ -219,9 +229,10 @@ export class Tables {
   }
 
   /**
-   * Concurrent inserts of one unique value fence each other, at a quadratic cost. So the inserts of
-   * this process hold a mutex for each unique value, and all but the first only read the winner's
-   * row.
+   * Runs `write` while it holds a mutex for each unique value of the row, taking one in each step
+   * of the recursion. Without them, many inserts of one address would all fence each other, at a
+   * quadratic cost. With them, the first insert in this process wins, and the others only read its
+   * row and fail.
    */
   #withUniqueMutexes(
     table: string,
@@ -254,7 +265,8 @@ export class Tables {
     await this.#indexesOf(table).built()
     const rounds: Round[] = []
     const cleanUpRounds = async (): Promise<void> => {
-      // Without a round, Paxos may still have left a promise in the key. The fence removes it.
+      // No round has changed anything, but Paxos may have left a promise in the key of a row that
+      // does not exist. The fence deletes such a key.
       if (rounds.length === 0) await this.#register(table, id, 'removal').fence()
       for (const { intent, deleteIntent } of rounds)
         await this.#cleanUp(intent, onCascade).then(deleteIntent)
@@ -316,9 +328,10 @@ export class Tables {
   }
 
   /**
-   * Enforces the unique indexes. Say Ada and Ben sign up with one address. Each has written an
-   * index entry by now, so at least one sees the other's. If Ben does, his fence either finds Ada's
-   * row, or makes her begin again.
+   * Enforces the unique indexes. Say that Ada and Ben sign up with one address at the same time.
+   * Each has written an index entry before this check, so at least one of them sees the other's
+   * entry. If Ben sees Ada's, he fences her row. Either her row has taken effect, and he fails. Or
+   * the fence makes her begin again, and she then sees his entry.
    */
   async #mustBeUnique(table: string, before: Row | undefined, row: Row): Promise<void> {
     for (const { fields, isUnique } of this.#schema.get(table)?.indexes ?? []) {
@@ -328,8 +341,8 @@ export class Tables {
       if (!isUnique || values.includes(null) || hasSameValues(before)) continue
       for (const id of await this.#indexesOf(table).idsWith(fields, values)) {
         const other = this.#register(table, id)
-        // If each of two writers made the other begin again, neither would get through. So the one
-        // with the higher id waits.
+        // If each of two writers fenced the other, both would begin again for ever. So the one with
+        // the higher row id first waits for the other's change to end.
         if (id < row.id) await other.awaitPendingChange()
         if (id !== row.id && hasSameValues((await other.fence())?.row))
           throw uniqueViolation(table, fields)
@@ -338,8 +351,10 @@ export class Tables {
   }
 
   /**
-   * Checks the foreign keys. That happens after the write, so either this check sees that the
-   * parent is deleted, or the parent's cascade sees this row.
+   * Checks that the rows which this row's foreign keys refer to exist, and removes the row again if
+   * one does not. Say that Ada adds a passkey while her account is being deleted. The check comes
+   * after the write, so either it sees that her user is gone, or the cascade of that removal sees
+   * the passkey.
    */
   async #mustHaveParents(table: string, row: Row): Promise<void> {
     for (const { field, to } of this.#schema.get(table)?.references ?? []) {

@@ -59,8 +59,9 @@ export class UndoLog {
         reverted(row, before, after, increments)
       )
     else if (after) await this.#tables.remove(table, after.id, [])
-    // A removed session or mailed link is not put back. A password reset may have ended all of the
-    // user's sessions and links meanwhile. It could not see this one, which would outlive it.
+    // A removed row is put back, except for a session or a mailed link. Say that a transaction has
+    // removed Eve's session, and Ada then resets the password, which ends all sessions that it
+    // finds. If the rollback put Eve's session back, it would outlive the reset.
     else if (before && table !== 'session' && table !== 'verification')
       await this.#tables.insert(table, before)
   }

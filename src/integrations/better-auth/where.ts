@@ -54,7 +54,8 @@ export function matches(row: Row, where: Where): boolean {
 
 function meets(row: Row, { field, value, operator = 'eq', mode }: Condition): boolean {
   const actual = row[field] ?? null
-  // A token that a request lacks must not find the rows without one.
+  // An `undefined` value matches nothing. Otherwise a request without a token would find the rows
+  // that have none.
   if (value === undefined) return false
   // A comparison with `null` asks for an empty field (`eq`), or for a filled one (`ne`).
   if (value === null) return operator === (actual === null ? 'eq' : 'ne')

@@ -4,7 +4,8 @@
  *
  * Several things can be true at once, so the order of the checks decides. Mostly a warning comes
  * before work in progress, and `'synced'` is what is left. The *mailbox* is the group's log of
- * edits at its relay, and `isShared` says that this device's edits have left it.
+ * edits at its relay. The peer's state has `isShared`, which is true once another member or the
+ * mailbox has all of this device's edits.
  */
 import type { GroupState } from '../../store/api/group.ts'
 import type { Group } from '../../groups/api/groups.ts'
@@ -74,7 +75,8 @@ export function groupStatusOf({ group, state, isSaving, hasNetwork }: StatusFact
   if (ofPeer.tone === 'warning') return ofPeer
   if (group.isJoining && hasNetwork) return busy('joining')
   if (ofPeer.tone === 'busy') return ofPeer
-  // An idle peer asks its mailbox only now and then, so the browser knows first.
+  // An idle peer asks its mailbox only now and then, so it may not have noticed that the network is
+  // gone. The browser knows that first.
   if (!hasNetwork) return warning('offline', group.hasUnsentEdits)
   // The peer has sent all its edits, so whatever is still unsent is a file on its way. The
   // exception is edits that are *set aside*: the user made them before she was removed or became a

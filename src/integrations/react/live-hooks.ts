@@ -34,8 +34,9 @@ export interface ReadOptions {
   readonly suspend?: boolean | undefined
 }
 
-// A hook of the app may take its options as `Parameters<typeof useEntries>[1]`, in which the rows are
-// `unknown`. Those have a member of their own here, so that they do not make `Value` unknown too.
+// An app's own hook may declare its options as `Parameters<typeof useEntries>[1]`, in which the
+// type of the rendered rows is `unknown`. These unions list that case separately. Otherwise passing
+// such options would make TypeScript infer `Value` as `unknown` too.
 type InitialEntries<Value> = InitialOption<RenderedEntries<Value> | RenderedEntries<unknown>>
 type InitialEntry<Value> = InitialOption<RenderedEntry<Value> | RenderedEntry<unknown>>
 
@@ -186,7 +187,8 @@ export function useGroup(peer: Peer | undefined, options: GroupOptions | undefin
  */
 export function useGroup(peer: Peer | undefined): GroupState
 export function useGroup(peer: Peer | undefined, options?: GroupOptions): GroupState {
-  // As an argument of `map`, this gets an index in place of options.
+  // In `peers.map(useGroup)`, `options` is the array's index. So only its field `progress` is
+  // passed on, and not the value itself.
   return useLive(peer?.group({ progress: options?.progress }), noGroup)
 }
 
@@ -247,8 +249,9 @@ function useRead<Value, State extends Read>(
   unknown: State
 ): State {
   const name = JSON.stringify([collection?.list, part])
-  // `lastShown` outlasts a change of the limit. A collection caches what it has decoded, so the
-  // hook keeps using the first collection object, although each render may bring a new one.
+  // `lastShown` outlasts a change of the limit, so that the rows stay on the screen while more are
+  // loaded. It also keeps the first collection object. The app may make a new one in each render,
+  // but a collection caches what it has decoded.
   const lastShown = useMemo(
     (): LastShown<Value, State> => ({
       rendered: renderedForQuery(initial, collection, part) as Rendered<Value> | undefined
@@ -290,7 +293,8 @@ function isRead({ isKnown, error }: Read): boolean {
  */
 const firstReads = new WeakMap<object, Map<string, unknown>>()
 /**
- * After this time a waiting watch ends. A component that is still suspended then starts another.
+ * A subscription in `firstReads` ends after this time, since its component may never mount. A
+ * component that is still suspended then starts another.
  */
 const firstReadMs = 30_000
 

@@ -24,8 +24,9 @@ const lingerMs = 1000
 const sendingMsMax = 10_000
 
 /**
- * A key that nobody writes. The sync state of the whole peer also reflects failed calls. No call
- * has failed for this key, so its state says only whether a server has the peer's replica.
+ * A key that nobody writes, for `hasSentAll`. The sync state of the whole peer turns to `'refused'`
+ * when any call has failed, and then hides whether the peer's data has reached a server. No call
+ * can have failed for this key, so its state tells only that.
  */
 const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
 
@@ -81,7 +82,9 @@ class PagePeer {
   ): Promise<Peer> {
     const peer = await earlier?.catch(() => undefined)
     const stopReason = peer?.stopped().snapshot()
-    // A dialog that opens after a sign-out must not fetch the user's data again.
+    // A stopped peer is usually replaced by a new one. That is not so after a sign-out, while
+    // components still use the peer. A dialog that opens then would otherwise start a new peer, and
+    // fetch the user's data again.
     const isSignedOutInUse = isInUse && stopReason?.details['isForgotten'] === true
     if (peer !== undefined && (stopReason === undefined || isSignedOutInUse)) return peer
     await peer?.stop()

@@ -106,7 +106,8 @@ export function useConflictReview<Value>(
   )
   return {
     fields,
-    // An entry shows a choice at once, and leaves the index only when that is written.
+    // `count` comes from the index of conflicts. An entry shows the user's choice at once, but
+    // leaves that index only when the choice is written. Such entries are subtracted.
     count: count - (entries.length - found.length),
     isKnown,
     error,
@@ -124,7 +125,8 @@ function decide<Value>(
   const value = values[chosen]?.value
   if (conflicts !== undefined)
     return resolveConflicts(collection, id, conflicts, chosen === 0 ? {} : { value })
-  // Setting a `multiValue` ends all its values. So if one has arrived meanwhile, the question stays.
+  // This field is a `multiValue` register, and setting it replaces all its values. If a further
+  // value has arrived since the user saw the question, nothing is written, and the question stays.
   return collection.update(id, entry =>
     entry !== undefined && isSameValue(valueAt(entry, [...path, 'conflicts']), values)
       ? withValueAt(entry, path, { value })

@@ -101,7 +101,8 @@ export function useLinkReplacement(
   group: Group,
   peer: Peer | undefined
 ): LinkReplacement {
-  // Whoever replaces a link becomes its owner, which must not change the open dialog.
+  // `effect` is fixed when the dialog opens. The user becomes the group's owner by replacing its
+  // link, and the dialog's text must not change under her for that.
   const [effect] = useState(() => effectOfReplacing(group))
   const replace: Call = async ({ force }) => {
     if (effect === 'cuts off') await eraseMailbox(peer, force)

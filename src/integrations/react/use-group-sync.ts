@@ -143,8 +143,9 @@ export function useSharedName(groups: Groups, group: Group, options: SharedNameO
   const name = value?.slice(0, lengthMax)
   const mayWrite = !isReadOnly && !isRemoved && !isWaiting
   const isUnnamed = isKnown && name === undefined && label !== '' && mayWrite
-  // `label` is no dependency on purpose. Tabs share the label, and if one tab's data were behind
-  // the other's, each would forever set the label back to its own name.
+  // `label` is no dependency on purpose. All tabs share the label, but one tab may still have the
+  // old name in its data while another has the new one. If each reacted to the label, they would
+  // set it back and forth for ever.
   useEffect(() => {
     if (name !== undefined && name !== label) groups.rename(id, name).catch(onError)
     if (isUnnamed) collection?.update('name', () => label).catch(onError)

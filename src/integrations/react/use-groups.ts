@@ -35,7 +35,8 @@ export function useGroups(groups: Groups): readonly Group[] | undefined {
 export function useGroupPeer(groups: Groups, id: string | undefined): Peer | undefined {
   const group = useGroups(groups)?.find(each => each.id === id)
   const cluster = group && (groups as InnerGroups).peerNameOf(group)
-  // These options only name the shared peer, which `groups` starts with its own.
+  // These options only identify the peer among the page's components. `groups.open` starts it with
+  // options of its own.
   const options = cluster === undefined ? undefined : { cluster, storage: `group ${id}` }
   return usePeerFrom(() => groups.open(id as string), options)
 }

@@ -198,6 +198,9 @@ function useResult<Source, Result extends Known>(
   return { result: isStale ? last.result : result, isStale }
 }
 
-/** JSON writes both infinities as `null`, and all three are different parts of a key. */
+/**
+ * JSON writes `Infinity` and `-Infinity` as `null`. In an index key those three are different
+ * values, so two queries must not get the same text by that.
+ */
 const withInfinities = (_name: string, part: unknown): unknown =>
   typeof part === 'number' && !Number.isFinite(part) ? { number: String(part) } : part

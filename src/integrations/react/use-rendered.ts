@@ -27,8 +27,9 @@ export function useEarlyRows<Value>(
 ): LiveRows<Value> | undefined {
   const rows = rendered && earlyRows(rendered)
   const isOutdated = rendered !== undefined && outdatedRows.has(rendered)
-  // Another component may read a moment before this one does, which makes the rows stale. This
-  // component keeps the rows that it has on screen until its own read.
+  // Say that two components show the same rendered rows, and one of them gets its first read a
+  // moment earlier. That sets `isReplaced`. The other must not go blank meanwhile, so it keeps the
+  // rows that it has on screen until its own read.
   const onScreen = useRef<typeof rows>(undefined)
   // The arguments are the subscription, the value in the browser, and the value on the server.
   const shown = useSyncExternalStore(

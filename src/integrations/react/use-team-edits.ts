@@ -48,7 +48,8 @@ export function useTeamEdits<Rules extends AppRules>(
       rendered: rendered?.list === listOf(name, team.id) ? rendered : undefined
     }
   }
-  // An event handler may be older than the session.
+  // An event handler may have been created before the session opened. It reads this ref, and so
+  // still gets the peer.
   const latest = useRef(dependenciesOf)
   useInsertionEffect(() => void (latest.current = dependenciesOf))
   useEffect(() => peer && makeWaitingEdits(peer), [peer])

@@ -132,7 +132,10 @@ function liveState(): readonly [RowsUtils['state'], (next: RowsState) => void] {
   return [{ subscribe, snapshot: () => state }, onState]
 }
 
-/** Begins to write a transaction at once, and ends after the earlier ones of its tables. */
+/**
+ * Writes one transaction's mutations. The write begins at once, but the promise resolves only after
+ * those of the earlier transactions of the same tables.
+ */
 function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
   const writtenTables = [...new Set(mutations.map(([table]) => table))]
   const earlierWrites = writtenTables.flatMap(({ lastWrite }) => lastWrite ?? [])

@@ -13,8 +13,9 @@ export interface AnyRow {
 }
 
 /**
- * These are in the rows that TanStack DB hands out, and so in a copy of a row that is inserted.
- * `$conflicts` and `$issues` are ours, and it adds the others itself.
+ * Fields that are no part of an entry's value. The rows that TanStack DB hands out have them, so
+ * they come back if an app inserts a copy of such a row. `$conflicts` and `$issues` are added by
+ * this file, and the others by TanStack DB.
  */
 const virtualFields = [
   '$synced',
@@ -75,8 +76,8 @@ export class RowShape {
   }
 
   /**
-   * Throws if the default value of a data type shows that its values cannot be rows. A register
-   * that begins as `null` shows nothing.
+   * Throws if the values of a data type cannot be rows, judging by the value of an empty entry. A
+   * register that begins as `null` tells nothing of its later values, and passes.
    */
   checkFits(type: DataType<unknown> | undefined): void {
     const shapeError = this.shapeError(type?.read({ values: [], children: new Map() }) ?? {})
@@ -94,7 +95,8 @@ export class RowShape {
 
   valueOf(row: object): unknown {
     if (this.#field !== undefined) return Reflect.get(row, this.#field)
-    // A draft that loses a field has it as undefined, which JSON cannot hold.
+    // If an update removes a field from its draft, TanStack DB gives that field as `undefined`,
+    // which JSON cannot hold. So it is left out.
     const isOwn = ([name, value]: [string, unknown]): boolean =>
       value !== undefined && !this.#keyFields.includes(name) && !virtualFields.includes(name)
     return Object.fromEntries(Object.entries(row).filter(isOwn))

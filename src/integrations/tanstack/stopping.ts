@@ -31,7 +31,10 @@ async function writesOf(peer: Peer): ReturnType<Peer['outbox']> {
   return (await peer.outbox()).filter(({ list }) => list?.startsWith(`${actionsName}:`) !== true)
 }
 
-/** Waits while writes arrive, and gives up offline or when none has arrived for `timeoutMs`. */
+/**
+ * Waits while the unsent writes keep reaching a server. It gives up if the peer is offline, or when
+ * no write has got through for `timeoutMs`.
+ */
 async function awaitSent(
   peer: Peer,
   { timeoutMs, logger }: Parameters<BeforeStop>[0]

@@ -1,7 +1,9 @@
 /**
- * Syncs live lists into a TanStack DB collection, from its start to its clean-up. Changes are
- * committed in time-sliced batches, so that a large list does not freeze the page. A *scope* is one
- * list of a dynamesh collection, such as a team's.
+ * Syncs live lists into a TanStack DB collection, from its start to its clean-up. A *scope* is one
+ * list of a dynamesh collection, such as a team's. Each followed scope has a `FollowedList`, which
+ * turns that list's states into row changes. This class takes those changes, and commits them to
+ * TanStack DB through its `sink`. It does so in time-sliced batches, so that a large list does not
+ * freeze the page.
  */
 import type { SyncConfig } from '@tanstack/db'
 import type { StoreError } from '../../dynamo/core/errors.ts'
@@ -41,8 +43,9 @@ export class SyncRun {
   #unsubscribeIndex: (() => void) | undefined
   #nextSlice: ReturnType<typeof setTimeout> | undefined
   /**
-   * True while `#flush` must not be entered. A commit calls the app's listeners, which may write,
-   * and so change a list. `#followOnly` blocks it too.
+   * True while `#flush` must not be entered. It is set during a flush, because a commit calls the
+   * app's listeners, which may write, and so cause another flush. It is also set while
+   * `#followOnly` changes the set of lists.
    */
   #isFlushBlocked = false
   /** True until the microtask after the constructor. The collection's status is not set before. */
@@ -89,8 +92,8 @@ export class SyncRun {
   #followOnly(scopes: readonly Scope[]): void {
     const wanted = new Set(scopes)
     const wasBlocked = this.#isFlushBlocked
-    // A list shows its first state while it is subscribed to. The collection must not be ready
-    // before the others have been added.
+    // Subscribing to a list reports its first state at once, which calls `#flush`. That flush could
+    // mark the collection as ready before the other lists have been added, so it is blocked.
     this.#isFlushBlocked = true
     for (const [scope, list] of this.#lists) {
       if (wanted.has(scope)) continue
@@ -179,10 +182,11 @@ export class SyncRun {
 }
 
 /**
- * The errors that do not fail the collection. TanStack DB takes no write in its error state, and
- * `useLiveSuspenseQuery` throws the error into a render. So a list is no failure if it is unknown
- * because the device is offline, or because the peer has stopped: by a call, or for a tab with a
- * newer version or other options.
+ * The errors that do not put the collection into TanStack DB's error state. In that state it takes
+ * no write, and `useLiveSuspenseQuery` throws the error into a render. That would be too harsh if a
+ * list is unknown only because the device is offline, or because the peer has stopped. The last
+ * three codes are such stops: by a call, for a tab with a newer version, and for a tab with other
+ * options.
  */
 const noFailures: readonly StoreError['code'][] = [
   'ERR_NOT_KNOWN_YET',

@@ -104,11 +104,13 @@ function add(batch: Batch, { shape, listOf }: Table, { type, original, modified 
   const { id } = modified
   if (type === 'delete') return batch.delete(list, id)
   const after = shape.valueOf(modified)
-  // With a codec, an insert replaces nothing, so it is merged with another one of the same id.
+  // A collection without a data type has a codec, and keeps concurrent values as siblings. An
+  // insert there has no context, so it replaces nothing. If somebody else has inserted the same id,
+  // both values stay, and are merged.
   if (type === 'insert')
     return batch.put(list, id, after, list.type === undefined ? { context: null } : undefined)
-  // The row that was edited may be older than the entry, because TanStack DB holds changes back
-  // while a write is under way.
+  // TanStack DB holds changes back while a write is under way, so the row that the user has edited
+  // (`before`) may be older than the entry (`now`). The edit is then applied to the newer value.
   const before = shape.valueOf(original)
   batch.update(list, id, now => {
     // As everywhere, an edit wins over a delete that its user had not seen.

@@ -111,8 +111,9 @@ function changedClients(
 }
 
 /**
- * The presence room has the name of the document's log, so the same permissions (*grants*) cover
- * it. A name that is no text keeps its beginning, because a grant covers a prefix.
+ * The presence room has the name of the document's *log*, the list of its stored updates, so the
+ * same permissions (*grants*) cover both. A room's name must be a text. If the log's name is none,
+ * the room gets its beginning, because a grant covers a prefix, and a hash of the rest.
  */
 function roomOf(log: Uint8Array): string {
   return (

@@ -5,7 +5,11 @@
  */
 import { ContentFormat, Item, iterateDeletedStructs, type Doc, type Transaction } from 'yjs'
 
-/** The set that gets the transaction of each clean-up of `doc`, before its update is reported. */
+/**
+ * Returns a set to which the transaction of each clean-up of `doc` is added, before its update is
+ * reported. Yjs does not mark a clean-up. It is recognised as a local transaction without an
+ * origin, which directly follows a remote one, and only deletes formats.
+ */
 export function cleanUpsOf(doc: Doc, signal: AbortSignal): WeakSet<Transaction> {
   const cleanUps = new WeakSet<Transaction>()
   let isAfterRemote = false

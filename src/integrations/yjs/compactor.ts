@@ -1,13 +1,18 @@
 /**
  * Compacts the *log* of a Yjs document, which is a list of stored updates (*records*, see
- * `log-items.ts`). It stores a snapshot of some records under a new name, waits until the snapshot
- * is *safe* (the owners have it), and only then deletes exactly those records, with the contexts
- * that it has read. So it needs no lock: a crash, a second compactor or a late save leaves
- * duplicates at worst.
+ * `log-items.ts`). Without that, the log would grow with each edit, and the document would open
+ * ever more slowly. Each device that writes to the document may compact it:
+ *
+ * 1. It merges some records into a *snapshot*, and stores that under a new name.
+ * 2. It waits until the snapshot is *safe*, which means that the owners have it.
+ * 3. It deletes exactly those records, with the contexts that it has read.
+ *
+ * So it needs no lock: a crash, a second compactor or a late save leaves duplicates at worst.
  *
  * The snapshot is made of the stored records, and never of the application's `Doc`, which may have
- * edits that the owners have refused. A record *counts* if it belongs to the present document, and
- * not to a deleted one of the same key (`editions.ts`).
+ * edits that the owners have refused. `Reader` has those records. A record *counts* if it belongs
+ * to the present document, and not to a deleted one of the same key (`editions.ts`). A snapshot's
+ * *generation* is one more than the highest in the log.
  */
 import { compareBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -28,8 +33,9 @@ const dueBytes = 256 * 1024
 /** Records up to this size are always compacted. */
 const smallBytes = 1024
 /**
- * Writers wait for a random part of `longest`, so that mostly one of them compacts. A log that is
- * far too long gets the shortest wait.
+ * Before a compaction, a writer waits for `shortest` plus a random part of `longest`. So usually
+ * one of several writers goes first, and the others see its snapshot and do nothing. A log that is
+ * far too long gets only the shortest wait.
  */
 const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
 const deletesAtOnce = 128
@@ -102,8 +108,8 @@ export class Compactor {
     const { records } = this.#reader
     const isUrgent = this.#isLogFull || records.length >= 3 * environment.recordsPerCompaction
     const jitter = isUrgent ? 0 : (environment.randomBytes(1)[0] ?? 0) / 255
-    // A sync that is stopped waits no longer. Otherwise a document that is only ever opened for a
-    // moment would grow without end.
+    // The end of the sync cuts the wait short, and the compaction goes on. Otherwise a document
+    // that is only ever opened for a moment would never be compacted.
     await pause(environment, waitMs.shortest + jitter * waitMs.longest, signal)
     const chosen = this.#recordsToCompact()
     // A snapshot of a higher generation means that another writer has compacted during the wait.
@@ -143,8 +149,9 @@ export class Compactor {
 
   /**
    * The records that a deleted document of the same key had left when this one was begun
-   * (`editions.ts`). A later record that does not count is kept, because it may just have arrived
-   * before its write of the key.
+   * (`editions.ts`). They are deleted with the next compaction. A later record that does not count
+   * is kept. It may belong to a new edition, and have arrived before the write of the key that
+   * lists that edition.
    */
   #leftovers(): readonly LogRecord[] {
     const { uncounted, editions } = this.#reader
@@ -163,7 +170,8 @@ export class Compactor {
     const { records, keyValues } = this.#reader
     const leftovers = this.#leftovers()
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
-    // Only a document that has all earlier edits can tell which content has been deleted.
+    // If all records are compacted, they are applied to a fresh `Doc`, which drops the content of
+    // deleted text. That takes all earlier edits, so a part of the records is only merged.
     const snapshot =
       chosen.length === records.length
         ? stateAfter([...keyValues, ...updates], doc)
@@ -266,9 +274,10 @@ export class Compactor {
 }
 
 /**
- * Finds the largest record that is small, or no larger than those before it together. `count`
- * records reach up to it, and `smallerBytes` is their size without it. Of records with 2, 2, 3 and
- * 90 KiB, the tier has the first three.
+ * Chooses the records of similar size that are worth merging. It finds the largest record that is
+ * small, or no larger than all smaller ones together. `count` is the number of records up to and
+ * including it, and `smallerBytes` is their size without it. Of records with 2, 2, 3 and 90 KiB,
+ * the tier has the first three.
  */
 function lowestTier(smallestFirst: readonly LogRecord[]): {
   readonly count: number

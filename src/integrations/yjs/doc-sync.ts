@@ -1,11 +1,17 @@
 /**
- * The sync of one Yjs document, behind `syncDoc`. A document is stored as a *log* (the list of its
- * updates) and a *key*, whose value is the log's manifest. This class wires the components
- * together, and publishes their status. `README.md` has the design.
+ * The sync of one Yjs document, behind `syncDoc`. A document is stored in two places. Its *log* is
+ * a list of its updates. Its *key* has the *manifest*, which says that the document exists, and
+ * which records of the log belong to it. This class wires the components together, and publishes
+ * their status. `README.md` has the design.
  *
- * Inbound, `Reader` applies the stored updates to the `Doc`. Outbound, `Edits` decides what to
- * store for an edit, `Saver` writes it to the log, and `Manifest` writes the key. `Progress` and
- * `Refusals` follow those writes, and `Compactor` keeps the log short.
+ * Inbound, `Reader` watches both, and applies the stored updates to the `Doc`. Outbound, `Edits`
+ * decides what to store for an edit, `Saver` writes that to the log, and `Manifest` writes the key.
+ * `Progress` tells whether those writes have reached a server, and `Refusals` handles those that
+ * the owners refuse. `Compactor` keeps the log short. Each component reports its errors to
+ * `Failures`.
+ *
+ * To save the document *whole* is to store the `Doc`'s entire state as one update, which needs no
+ * earlier record.
  */
 import type { Doc, Transaction } from 'yjs'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'

@@ -1,17 +1,16 @@
 /**
- * Incarnation numbers, which say which records of a log belong to the document that its key has
- * now.
+ * Incarnation numbers, which say which records of a log belong to the present document. A Yjs
+ * document is stored as a key and a *log*, which is a list whose *records* are Yjs updates.
  *
- * Somebody deletes the key `monday`, and later a new note gets that name. The log may still have
- * the old text. So each time a document is begun it gets an *edition*, a random number. The key's
- * value lists the editions that count, and each record has its own in its name. Two people who
- * begin a document at the same time make two editions, and both count.
+ * Say that Ada deletes the note `monday`, and Ben later begins a new note of that name. The log may
+ * still have some of the old text, which must not appear in his note. So each time a document is
+ * begun it gets an *edition*, a random number. Each record has its edition in its name, and the
+ * key's value lists the editions that *count*. Two people who begin a document at the same time
+ * make two editions, and both count.
  *
- * Every value of the key is a Yjs update, since 0.1.0 stored the whole document there. So the list is
- * stored as an update that changes nothing: its numbers stand for clients that have deleted no
- * ranges.
- *
- * A document is stored as a key and a *log*, which is a list whose *records* are Yjs updates.
+ * Release 0.1.0 stored the whole document in the key, so every value of the key is read as a Yjs
+ * update. The list is therefore disguised as an update that changes nothing: each of its numbers is
+ * written as a Yjs client that has deleted no ranges.
  */
 import { Reader, Writer } from '../../dynamo/core/bytes/codec.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
@@ -31,6 +30,10 @@ export interface Editions {
 
 export const allEditions: Editions = { counted: 'all', deletedUntil: 0 }
 
+/**
+ * Works out the editions from the `siblings` of the document's key, and from the `records` of its
+ * log.
+ */
 export function editionsOf(
   siblings: readonly SiblingInfo[],
   records: readonly LogRecord[]
@@ -38,8 +41,10 @@ export function editionsOf(
   const lists = siblings.flatMap(({ value }) => (value === undefined ? [] : [listIn(value)]))
   if (!lists.every(list => list !== undefined)) return allEditions
   const deletes = siblings.filter(({ value }) => value === undefined)
-  // Release 0.2.0 stored the key after the log, and could end in between. So without a trace of a
-  // delete, such a log is a document.
+  // A key without a value usually means that the document was deleted. But release 0.2.0 stored the
+  // key after the log, and could crash in between, which left a real document without a key. So it
+  // counts as deleted only if the key has a tombstone, or if a record has an edition, and so is not
+  // from that release.
   const isDeleted =
     lists.length === 0 &&
     (deletes.length > 0 || records.some(({ name }) => name?.edition !== undefined))
@@ -59,8 +64,8 @@ export function hasEdition({ counted }: Editions, edition: number): boolean {
 }
 
 /**
- * True if the record belongs to the present document. An item that something else has put into the
- * log counts too, so that it is reported.
+ * True if the record belongs to the present document. An item without a valid name, which some
+ * other code has put into the log, counts too. The reader then reports it as unreadable.
  */
 export function counts(editions: Editions, record: LogRecord): boolean {
   const { name } = record

@@ -3,11 +3,21 @@
  * delete of the document. A document is a *log* of updates, and a *key* whose value is the log's
  * manifest. Usually an edit just appends its update to the log.
  *
- * Ann types on a train, and Ben deletes the note meanwhile. Her edit alone could not be shown,
- * because it builds on text that is gone. So an edit that cannot be sent also rewrites (*renews*)
- * the key, which then survives Ben's delete as a concurrent value, and saves the whole document if
- * that is small. Otherwise the note is saved in full from her `Doc` when she is back. If she has
- * closed it by then, she is told when she opens it.
+ * Say that Ada types on a train, and Ben deletes the note meanwhile. When her edit arrives, the key
+ * is deleted, and the text that the edit builds on is gone, so nobody could see it. Three things
+ * prevent that loss:
+ *
+ * 1. An edit that cannot be sent also writes the key again, which is called a *renewal*. Ben's
+ *    delete has not seen that write, so the key survives as a concurrent value.
+ * 2. If the document is small, such an edit also saves it *whole*: the `Doc`'s entire state goes
+ *    into the log as one update, which builds on nothing.
+ * 3. A larger document is saved whole only when Ada is back, and finds that the log has lost text.
+ *    If she has closed it by then, her edit is *stranded*, and she is told when she opens it.
+ *
+ * The `reader` follows the stored key and log, and is *current* while it has what the owners have.
+ * The `saver` writes to the log, and the `manifest` to the key. The document is *listed* while the
+ * key says that this `Doc`'s records count. `progress` has the sync state of the writes, and
+ * `isPeerToPeer` says that the cluster is a group of browsers without a server.
  */
 import { encodeStateAsUpdate } from 'yjs'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
@@ -46,9 +56,11 @@ export class Edits {
   #stopFollowing: (() => void) | undefined
   /**
    * Whether the key must be renewed to protect edits that cannot be sent. It is `'due'` until that
-   * write, and `'done'` after it. It is `'seen'` if a member has gone offline since. Ben has got
-   * Ann's renewal before he left, so a delete that he makes now supersedes it, and her next edit
-   * needs another renewal.
+   * write, and `'done'` after it, so that not every keystroke renews the key.
+   *
+   * In a group of browsers it turns to `'seen'` when a member goes offline. Say that Ben has got
+   * Ada's renewal, and then leaves. A delete that he makes now has seen the renewal, and supersedes
+   * it. So her next edit needs another one.
    */
   #renewal: 'due' | 'done' | 'seen' = 'due'
   #wasCurrent = false
@@ -76,12 +88,13 @@ export class Edits {
 
   /**
    * True if the `Doc` has edits that the log has lost, so that no reader could apply a new edit on
-   * top of them. That happens offline too: the tab that runs the peer shows its edit to the other
-   * tabs, and crashes before it has stored it.
+   * top of them. A delete is the usual cause, but it happens offline too. The tab that runs the
+   * peer may show its edit to the other tabs, and crash before it has stored it.
    */
   get #buildsOnLostEdits(): boolean {
     const { failures } = this.#dependencies
-    // An edit that is refused or has failed is missing from the log too, but is not gone.
+    // An edit that is refused or has failed is missing from the log too. It does not count as lost,
+    // because it is kept for a retry.
     const isStoring = (failures.of('refusal') ?? failures.of('saving')) === undefined
     return isStoring && this.#components.reader.hasLostEdits
   }
@@ -92,7 +105,9 @@ export class Edits {
     if (this.#renewal === 'seen') this.#renewal = 'due'
     manifest.ensureListed()
     saver.add(update)
-    // Without a server there is no answer to wait for, and the visit may end with this edit.
+    // Usually the protection waits until the sync state says that the edit cannot be sent. Without
+    // a server there is no such answer to wait for, and the user may close the page right after
+    // this edit. So it is protected at once.
     if (this.#renewal === 'due' && progress.isPeerToPeer) this.#protectFromDelete()
     this.#follow()
   }
@@ -105,7 +120,11 @@ export class Edits {
     this.#follow()
   }
 
-  /** Called when the sync ends, after which it cannot see whether its last edits meet a delete. */
+  /**
+   * Called when the sync ends. It can no longer repair the document after that, so edits that no
+   * server has yet are protected now. A reader that is current has seen no delete, so it is enough
+   * to renew the key.
+   */
   closing(): void {
     const { reader, saver, manifest, progress } = this.#components
     if (this.mayBeUnsent && manifest.isListed && progress.state !== 'on the server') {
@@ -126,7 +145,8 @@ export class Edits {
     const { isCurrent } = this.#components.reader
     const hasCaughtUp = isCurrent && !this.#wasCurrent
     this.#wasCurrent = isCurrent
-    // Without a server, a full replica catches up only with its own disk, which ends no outage.
+    // Catching up with the owners ends an outage, so the next one needs a renewal of its own. That
+    // does not hold without a server, where a device catches up only with its own disk.
     if (hasCaughtUp && !this.#components.progress.isPeerToPeer) this.#renewal = 'due'
     const hasStrandedEdits = this.#dependencies.failures.of('stranded edits') !== undefined
     if (hasCaughtUp || (isCurrent && hasStrandedEdits)) this.#repairOrReport()
@@ -136,8 +156,11 @@ export class Edits {
 
   #logHasLostEdits(): void {
     const { reader, saver } = this.#components
-    // An edit that is not stored yet must survive, because no deleter has seen it. And offline, no
-    // delete can be the cause of the loss. Otherwise `rescue.ts` decides.
+    // The log has lost text that this `Doc` has, while some of its edits are unsent. If an edit is
+    // not even stored yet, the deleter cannot have seen it, so it wins, and the document is saved
+    // whole. It is also saved whole while the reader is not current, because an offline device
+    // cannot have lost text by somebody's delete. Otherwise the deleter may have seen all edits,
+    // and `rescue.ts` decides.
     if (saver.hasUnsaved || !reader.isCurrent) this.saveWhole()
     else this.#rescue.schedule(reader.editions)
   }
@@ -147,7 +170,8 @@ export class Edits {
     const { failures, signal } = this.#dependencies
     failures.clear('stranded edits')
     if (this.#stopFollowing !== undefined || signal.aborted) return
-    // The first call of the listener comes from within `subscribe`.
+    // `subscribe` calls the listener once before it returns, and `progressed` must find
+    // `mayBeUnsent` true by then. So the field first gets a placeholder.
     this.#stopFollowing = () => undefined
     this.#stopFollowing = this.#components.progress.subscribe(() => this.progressed())
   }
@@ -182,10 +206,10 @@ export class Edits {
   }
 
   /**
-   * The log item that a copy of the whole document may overwrite: the largest one that this device
-   * has written in an earlier visit, so the `Doc` has all of its edits. Copies would pile up
-   * otherwise, because each visit saves one, and may be offline or too short for a compaction. An
-   * overwrite is atomic, unlike a put and a delete.
+   * Returns the log item that a copy of the whole document may overwrite: the largest one that this
+   * device has written in an earlier visit. The `Doc` has all edits of that item, so none is lost.
+   * Copies would pile up otherwise, because each visit saves one, and may be offline or too short
+   * for a compaction. An overwrite is atomic, unlike a put and a delete.
    */
   #earlierCopy(): RangeEntry | undefined {
     const { edition, writer } = this.#dependencies.items
@@ -209,6 +233,7 @@ export class Edits {
   #repairOrReport(): void {
     const { reader, manifest } = this.#components
     const { doc, failures } = this.#dependencies
+    // A record of generation 0 holds edits, and any other a snapshot.
     const isOwn = (record: LogRecord): boolean =>
       record.name?.generation === 0 && this.#isOfThisDevice(record)
     // Yjs keeps an update in `pendingStructs` while the edits on which it builds are missing.

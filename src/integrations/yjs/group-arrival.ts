@@ -16,8 +16,10 @@ const retryMs = 250
 export async function groupArrival(dependencies: DocDependencies, reader: Reader): Promise<void> {
   const { peer, environment, signal } = dependencies
   const group = peer.group({ progress: true })
-  // The first member to finish may be an empty newcomer, while another is still sending. And a
-  // returning member has been complete before, but today's text may still be in the mailbox.
+  // Two more things are awaited beside a complete first sync. Nobody may still be sending
+  // (`isReceiving`), because the first member to finish may be an empty newcomer. And the group's
+  // mailbox at the relay must have been checked: a returning member has completed her first sync
+  // long ago, but today's text may be only there.
   await until(
     group,
     ({ isKnown, isReceiving, mailbox, firstSync = 'complete' }) =>

@@ -69,8 +69,8 @@ export class Manifest {
   }
 
   /**
-   * Called when a write of the key was refused. That takes the write out of the local view, but is
-   * no delete.
+   * Called when a write of the key was refused. That takes the write out of the local view, so the
+   * watch no longer shows the edition. This stage keeps `changed` from taking that for a delete.
    */
   refused(): void {
     this.#stage = 'refused'
@@ -136,17 +136,19 @@ export class Manifest {
   #putForShownKey(): Put {
     const { key: shown, isCurrent, stored } = this.#reader
     const { key, items } = this.#dependencies
-    // `editionsOf` takes records without a value in the key for a deleted document. While the
-    // reader is not current, the value may just not have arrived, so the records are left out.
+    // `editionsOf` takes a log whose key has no value for a deleted document. While the reader is
+    // not current, the key's value may just not have arrived yet. So the records are then left out,
+    // and are not marked as deleted.
     const records = isCurrent ? stored : []
     const replacing = shown && this.#putReplacing(shown, records)
     return replacing ?? { key, value: valueOf([items.edition], 0) }
   }
 
   /**
-   * Merges the key's values. If an application edits a document before it has loaded, `ownPut` adds
-   * a second value to the key. Such values would pile up. And `ownPut` has no expiry, so it would
-   * keep an expiring document alive forever.
+   * Merges the key's concurrent values into one. If an application edits a document before it has
+   * loaded, `ownPut` is made without a context, and so adds a second value to the key. Such values
+   * would pile up. And `ownPut` has no expiry, so it would keep an expiring document alive for
+   * ever.
    */
   async #mergeSiblings(ownPut: PutResult): Promise<void> {
     const { peer, key } = this.#dependencies

@@ -65,7 +65,8 @@ export class Progress {
     const { state } = this
     const isOwn = ({ keys }: OutboxWrite): boolean => keys.some(isOwnKey)
     if (peer.stopped().snapshot() !== undefined) return false
-    // The list of refused writes, which has the error, follows the state by a moment.
+    // The list of refused writes, which has the error, follows the state by a moment. The write
+    // counts as in flight until it is listed, so that the caller finds its error.
     if (state === 'refused') return !peer.refused().snapshot().some(isOwn)
     // Only these two states mean that a write is still on its way to a server.
     if (state !== 'saving' && state !== 'saved here') return false

@@ -1,11 +1,16 @@
 /**
- * Loads a stored document into its Yjs `Doc`, and applies later changes. A document is a *log* of
- * updates, and a *key* whose value is the manifest. A record of the log *counts* unless it belongs
- * to a deleted incarnation of the document (`editions.ts`). The key's own values are applied too,
- * because release 0.1.0 saved the whole document there.
+ * Loads a stored document into its Yjs `Doc`, and applies later changes. A document is stored in
+ * two places: a *log*, which is a list whose *records* are Yjs updates, and a *key*. The key's
+ * value lists the *editions* of the document, which tell its records from those of a deleted
+ * document of the same name. A record *counts* if its edition is listed (`editions.ts`). The key's
+ * own values are applied too, because release 0.1.0 saved the whole document there.
  *
  * Both are watched, so they come from the disk while the device is offline, and include its unsent
  * edits.
+ *
+ * A Yjs *client* is one `Doc` that has made edits, and its *clock* counts them. The reader
+ * remembers up to which clocks it has applied edits, so that it can tell when the log has lost
+ * some.
  */
 import { applyUpdate, getState, transact } from 'yjs'
 import { backoffMs } from '../../dynamo/core/backoff.ts'
@@ -177,7 +182,8 @@ export class Reader {
 
   /** Applies the records that count and have not been applied yet. */
   #applyLog(): void {
-    // A `Doc` cannot take text back, so the log waits until the key has said what counts.
+    // The log waits until the key has said which records count. A `Doc` cannot take text back, so
+    // the text of a deleted document would otherwise stay in it.
     if (this.key === undefined && !this.isLoaded) return
     this.editions = this.key ? editionsOf(this.key.siblings, this.stored) : allEditions
     const records = this.stored.filter(record => counts(this.editions, record))
@@ -261,10 +267,11 @@ export class Reader {
   }
 
   /**
-   * Loads a document of which the device has cached only a part: only the key, because release
-   * 0.1.0 has cached it, or only some of the log, because the document was made offline. A watch of
-   * the missing part stays silent while the device is offline. So this polls with plain reads. When
-   * those say that nothing more can come, the cached part counts as the loaded document.
+   * Loads a document of which the device has cached only a part. It may have only the key, because
+   * release 0.1.0 has cached it, or only some of the log, because the document was made offline. A
+   * watch of the missing part stays silent while the device is offline, so the document would never
+   * load. This polls with plain reads instead. When those say that nothing more can come, the
+   * cached part counts as the loaded document.
    */
   async #fallBackToCache(): Promise<void> {
     const { peer, key, log, environment, signal } = this.#dependencies

@@ -1,15 +1,18 @@
 /**
- * Decides whether an open `Doc` restores text that its log has lost.
+ * Decides whether an open `Doc` restores text that its log has lost. The *log* is the list of a
+ * document's stored updates. `edits.ts` asks when items vanish from it.
  *
- * Ben's `deleteDoc` removes the items of the log that he has seen. If he has seen all of Ada's edits,
- * the log ends up empty, and the note must stay deleted. If an item remains, it has an edit that he
- * has not seen. That edit wins, and needs the deleted text that it builds on.
+ * Ben's `deleteDoc` removes the items of the log that he has seen. If he has seen all of Ada's
+ * edits, the log ends up empty, and the note must stay deleted. If an item remains, it has an edit
+ * that he has not seen. That edit wins, but it builds on the deleted text. So Ada's `Doc`, which
+ * still has that text, saves all of it again.
  *
- * The *log* is the list of a document's stored updates. Each time a document is begun it gets a
- * random *edition*, and only the updates of its present editions *count* (`editions.ts`).
+ * Each time a document is begun it gets a random *edition*, and only the updates of its present
+ * editions *count* (`editions.ts`).
  *
- * The deletes of the items arrive one by one, so the check is debounced. A check that comes too
- * early restores a deleted note, but never loses an edit.
+ * The deletes of the items arrive one by one, so the check is debounced, and waits while the device
+ * is still receiving. A check that comes too early restores a deleted note, but never loses an
+ * edit.
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
 import type { DocDependencies } from './dependencies.ts'

@@ -100,8 +100,9 @@ export class Saver {
     const { put } = item
     const { key, value, context, storedAs = '' } = put
     put.value = joined(merged([value, update]))
-    // The context from the log's watch is preferred, because it is smaller. The context from a put
-    // names up to eight writes, at 40 bytes each.
+    // An item is written again with a context that covers its last write. The context from the
+    // log's watch is preferred, because it is smaller. The one that the last put has returned names
+    // up to eight writes, at 40 bytes each.
     put.context = this.#events.contextOf(key, storedAs) ?? context
     put.requestId = undefined
     item.savesLeft -= 1

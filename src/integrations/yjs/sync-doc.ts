@@ -66,8 +66,9 @@ export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOption
 }
 
 /**
- * Rejects a result that is not from the servers. A device's own copy may lack edits, or a snapshot
- * of the whole text. Those would stay on the servers, under a key that nothing lists.
+ * Rejects a result that is not from the owners, but from this device's own copy. That copy may lack
+ * some of the log's items, which the delete would then miss. They would stay on the servers for
+ * ever, since nothing leads to a log whose key is deleted.
  */
 async function fromOwners<Result extends { readonly from: Source }>(
   call: Promise<Result>,

@@ -51,7 +51,8 @@ export function spansOf(value: Uint8Array): readonly Span[] {
   }
   // Yjs ignores whatever follows an update. It therefore mistakes many foreign values for an empty
   // update, among them those of its own second format. So the value is decoded again without its
-  // last byte. A whole update then fails, and a value with trailing bytes does not.
+  // last byte. If it is exactly one update, that fails, which is the good case. If it still
+  // decodes, it had trailing bytes.
   try {
     decodeUpdate(value.subarray(0, -1))
   } catch {
@@ -72,7 +73,10 @@ export function isUpdate(value: Uint8Array): boolean {
   }
 }
 
-/** One update that has all of these. It keeps what they have deleted. */
+/**
+ * Returns one update with the edits of all these. Unlike `stateAfter`, it keeps the content of
+ * deleted text.
+ */
 export function merged(updates: readonly Uint8Array[]): Uint8Array {
   if (updates.length <= mergeWidth) return mergeUpdates([...updates])
   const groups = Array.from(
@@ -96,6 +100,8 @@ export function joined(update: Uint8Array): Uint8Array {
       last.length += struct.length
     } else if (!(struct instanceof Skip)) runs.push(struct)
   }
+  // The update is put together again from two kinds of pieces: one update with only the deletes,
+  // and one for each run of letters.
   const deletes = diffUpdate(update, encodeStateVector(parseUpdateMeta(update).to))
   const insertions = runs.map(run => {
     const out = new Writer()
@@ -122,8 +128,9 @@ function isContinuation(left: Item, right: Item): boolean {
 }
 
 /**
- * The state of a fresh document that has got these updates. It forgets deleted content if `like`
- * does, and keeps updates with gaps.
+ * Applies the updates to a fresh document, and returns its state as one update. The content of
+ * deleted text is dropped if the document `like` drops it too (Yjs's option `gc`). An update whose
+ * predecessors are missing is kept.
  */
 export function stateAfter(updates: readonly Uint8Array[], like: Doc): Uint8Array {
   const fresh = new Doc({ gc: like.gc, gcFilter: like.gcFilter })

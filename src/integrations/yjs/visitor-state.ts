@@ -24,8 +24,10 @@ export function checkedState(received: object, doc: Doc): object {
   const isUserSafe = isAbsent(user) || isFields(user)
   const suitsAllEditors = isAbsent(cursor) || (hasBothEnds(cursor) && isUserSafe)
   if (suitsAllEditors) return state
-  // A whiteboard may have the cursor `{ x, y }`, on which only ProseMirror throws. That editor is
-  // known by its XmlFragment, and may be made after the state has arrived.
+  // The cursor is no pair of positions. A whiteboard may rightly have the cursor `{ x, y }`, and
+  // only ProseMirror throws on that. So it is hidden only if the `Doc` has an XmlFragment, the type
+  // that ProseMirror edits. That editor may be made after the state has arrived, so a getter
+  // decides at each read.
   const hasProseMirror = (): boolean =>
     [...doc.share.values()].some(type => type instanceof XmlFragment)
   return Object.defineProperty(state, 'cursor', { get: () => (hasProseMirror() ? null : cursor) })

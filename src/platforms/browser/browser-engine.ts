@@ -132,10 +132,10 @@ export function prepareToLead(
     otherTabs: otherTabs(loadMember, options, 2)
   }
   return term => {
-    // The dial normally begins while the database opens. It waits if this tab takes over from
-    // another leader, because the app may have cut the network. It also waits on a *first visit*,
-    // where a page without a database already shows rows from the group's mailbox. Those rows are
-    // stored before the peer meets another.
+    // Dialling early saves time, so the dial normally begins while the database opens. There are
+    // two exceptions. If this tab takes over from another leader, the app may have cut the network.
+    // And on a *first visit*, a page without a database already shows rows from the group's
+    // mailbox, which the peer must store before it meets another peer.
     const dialsAtOnce = !term.isTakeover && term.handover?.shownNames === undefined
     const earlyDial = dialsAtOnce && navigator.onLine ? dialEarly(checked, clock) : undefined
     const { network } = engineParts(platform, loadMember, earlyDial)
@@ -166,8 +166,9 @@ function dialEarly(
 }
 
 /**
- * After a deploy, the scripts of an open tab are gone from the site. So a tab fetches the member's
- * script now if it would need it later: to take over as a member, or to fall back on WebRTC.
+ * Fetches the member's script now if this tab may need it later: to take over as a member, or to
+ * fall back on WebRTC. Later could be too late, because after a deploy the scripts of an open tab
+ * are gone from the site.
  */
 export async function fetchWhatMayBeNeeded(
   loadMember: LoadMember,
@@ -194,7 +195,10 @@ export async function ownPeer(loadMember: LoadMember, options: PeerOptions): Pro
   )
 }
 
-/** The databases of tabs, from the one with the number `first` on. */
+/**
+ * Gives access to the databases of tabs that have had a peer of their own. Those databases are
+ * numbered, and only those from `first` on count.
+ */
 function otherTabs(
   loadMember: LoadMember,
   { storage, storageBytesMax }: PeerOptions,

@@ -110,8 +110,8 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
     }
   }
   const { load, formerClusters } = setupOf(options, checked)
-  // Only a group's peer has this private option. A tab calls it when it meets another invite link
-  // than its own.
+  // Only a group's peer has this private option. It is a function that makes all tabs read the
+  // group's current invite link again. A tab calls it when it meets a leader of another link.
   const check = (options as LinkChangeOptions)[checkLink]
   const platform: TabPlatform = {
     name,
@@ -172,8 +172,8 @@ function onLifecycle(
 }
 
 /**
- * True for a script that came over the network. An answer that only confirms the cache has a few
- * hundred bytes.
+ * True for a script that came over the network, and not from the browser's cache. A response that
+ * only confirms the cached copy has a few hundred bytes.
  */
 function isDownloadedScript(entry: PerformanceEntry): boolean {
   return /\.m?js\b/.test(entry.name) && (entry as PerformanceResourceTiming).transferSize > 5000

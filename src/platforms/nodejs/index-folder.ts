@@ -12,7 +12,10 @@ import { hooksOf } from '../../store/extension/hooks.ts'
 import type { IndexRecords } from '../../store/extension/index-records.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 
-/** Offers the folder to `indexOf`, and deletes it with the peer's data, whether or not it is used. */
+/**
+ * Lets the peer keep its indexes in a subfolder of its storage. That subfolder is deleted with the
+ * peer's data, whether or not this run has used it.
+ */
 export function keepIndexesIn(storageFolder: string, peer: Peer): void {
   // An app may keep files of its own in the storage's folder, so the name must be the library's.
   const folder = join(resolve(storageFolder), 'dynamesh-indexes')
@@ -32,7 +35,8 @@ function levelRecords(folder: string): IndexRecords {
     const { ClassicLevel: Level } = await loadEngine()
     const level = new Level<string, unknown>(folder, { valueEncoding: 'json' })
     await level.open().catch(async (error: unknown) => {
-      // A damaged database is built again in the next run. `destroy` spares one that is in use.
+      // A database that does not open is deleted, and is built again in the next run. `destroy`
+      // spares one that another process is using.
       await Level.destroy(folder).catch(() => undefined)
       throw error
     })

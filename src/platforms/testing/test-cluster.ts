@@ -67,7 +67,7 @@ const cluster = 'test'
  * from a busy machine.
  */
 const peerOptions = { storage: 'memory', partitions: 64, timeoutMs: 60_000 } as const
-/** How long a stop waits for running work, such as an action. */
+/** How long a peer's `stop` waits for running work, such as an action. */
 const bindingsMsMax = 2000
 const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
 
@@ -164,7 +164,8 @@ class TestPeer extends PublicPeer {
   }
 
   override stop(): Promise<void> {
-    // The stop that was called first tells of a failure.
+    // After `bindingsMsMax`, the engine is stopped directly. A failure of that is ignored here,
+    // because `super.stop()` reports it.
     const cutOff = (): void => void this.#link.stop().catch(() => undefined)
     return super.stop().finally(this.#link.clock.schedule(bindingsMsMax, cutOff))
   }

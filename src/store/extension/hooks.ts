@@ -16,7 +16,10 @@ export interface PeerHooks extends WriteCheck, UserLimit {
 
   /** `peer.stop()` and `peer.leave()` wait for these, so that work under way is not cut off. */
   readonly beforeStop: Set<BeforeStop>
-  /** The user who is logged in. The peer shows no rows that a server has rendered for another. */
+  /**
+   * The user who is logged in. The peer does not show rows that a server has rendered into the page
+   * for another user.
+   */
   user?: string
 
   // The store sets these, and the app reads them.
@@ -32,9 +35,10 @@ export interface PeerHooks extends WriteCheck, UserLimit {
    */
   awaitBackup?: (priority?: BackupPriority) => Promise<void>
   /**
-   * Announces work whose steps each await the backup, one after the other. The backup may otherwise
-   * hold a segment back so that later commits share its upload, which would delay every step. Until
-   * the returned function is called, it holds back no segment that somebody waits for.
+   * Announces work whose steps each await the backup, one after the other. The backup usually holds
+   * a segment back for a moment, so that later commits share its upload. That would delay every
+   * such step. So until the returned function is called, the backup holds back no segment that
+   * somebody waits for.
    */
   beginBackupBacklog?: () => (() => void) | undefined
 }

@@ -8,7 +8,7 @@
  */
 import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
 
-/** What every peer asks. */
+/** The policy that the outbox of every peer asks. */
 export interface OutboxPolicy {
   /**
    * True if the writes of this key are *dependent writes*, such as the "submit" of a report with a
@@ -36,11 +36,17 @@ export interface Dependency {
   readonly kind: string
   /** True if each tab has such work of its own. Otherwise the answer of one tab counts for all. */
   readonly isPerTab?: boolean
-  /** Awaits this milestone of the part ({@link Milestones}), in place of its unsent work. */
+  /**
+   * If this is set, the write waits until the part has reached this named milestone ({@link
+   * Milestones}), and not until the part has sent its work.
+   */
   readonly milestone?: string
   /** How long a connected device waits. @default for ever */
   readonly waitMsMax?: number
-  /** True if the part may itself wait for `peer.sent()`, which must then break the deadlock. */
+  /**
+   * True if the part may itself wait for `peer.sent()`. That call would wait for the dependent
+   * write, which waits for the part, so `peer.sent()` must break this deadlock.
+   */
   readonly mayAwaitWrites?: boolean
 }
 
@@ -71,15 +77,16 @@ export interface JournalEnvironment {
   write(rows: readonly { readonly name: string; readonly value?: Uint8Array }[]): Promise<void>
 }
 
-/** What a peer asks that holds replicas. A client's page does not load it. */
+/** The policy that a peer with replicas asks. A client's page does not load it. */
 export interface ReplicaPolicy {
   /** The priority of a write on a full disk: how much of the reserve it may use, from 0 to 1. */
   reserveShareOf(write: ReplicaWrite): number
   /** True for a key that is still stored when the replica has `keysMax` keys. */
   isSpareKey(key: Uint8Array): boolean
   /**
-   * The restore point from which a point-in-time restore takes this key. For example, a revoked
-   * login must come from the latest one, or the restore would revive it.
+   * The backup's restore point from which a point-in-time restore takes this key: the one that the
+   * operator has `chosen`, the `latest` one, or `both`. For example, a revoked login must come from
+   * the latest one, or the restore would revive it.
    */
   restorePointOf(key: Uint8Array): 'chosen' | 'latest' | 'both'
   beginImport<Entry extends ImportedEntry>(environment: ImportEnvironment): ImportFilter<Entry>

@@ -1,4 +1,11 @@
-/** How the invites of one group relate: an invite, its read-only form, and its successors. */
+/**
+ * How the invites of one group relate: an invite, its read-only form, and its successors.
+ *
+ * An invite has the group's secret, so somebody who has had it can only be shut out by a new one.
+ * `replaceInvite` makes such a *successor*. It has a new secret and a new cluster, and its field
+ * `replaces` lists hashes of the earlier invites, newest first. When Ben opens the successor, that
+ * list lets his device recognise it as the next link of a group that he has already.
+ */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { hmacSha256 } from '../../dynamo/core/bytes/hmac.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

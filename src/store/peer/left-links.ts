@@ -1,22 +1,26 @@
 /**
  * Tracks which storage on this device has a group's data, after the group has moved to a new invite
  * link. A storage is named after the link at which it was created. Copying it at each move would be
- * slow, so a member's device goes on using it. It is then the *kept storage*, and its next peer
- * relabels it with the new link (`service/relabel.ts`).
+ * slow, so a member's device goes on using it. It is then the *kept storage*.
  *
- * These are pure functions of the field `movingFrom` in the group's record, which has an entry for
- * each storage: the invite that the storage is named after. Say that Ben has joined at link A, and
- * the group has moved to B and then to C. His `invite` is C, and `movingFrom` is `[{ ...A,
- * leftLinks: [B, A] }]`.
+ * Each link has a cluster of its own, and is identified by that `cluster`. A storage's *label* is
+ * the cluster that is written in it. After a move, the next peer on the kept storage rewrites that
+ * label (`service/relabel.ts`), while the storage's name stays.
  *
- * | an entry with   | is                                       | and the next start               |
- * | --------------- | ---------------------------------------- | -------------------------------- |
- * | `leftLinks`     | the kept storage, if it is the first one | opens it                         |
- * | `setAsideLinks` | a storage whose edits must not be sent   | saves its edits, and deletes it  |
- * | neither         | a second copy, or a viewer's storage     | merges a copy, and deletes both  |
+ * A device stores a *record* for each of its groups, which has nothing to do with the record of a
+ * key. The functions here are pure functions of two of its fields. `invite` is the current link.
+ * `movingFrom` has an entry for each storage from an earlier link: the invite that the storage is
+ * named after. Say that Ben has joined at link A, and the group has moved to B and then to C. His
+ * `invite` is C, and `movingFrom` is `[{ ...A, leftLinks: [B, A] }]`.
  *
- * A link is identified by its `cluster`. A storage's *label* is the cluster that is written in it,
- * which changes with the link, while the storage's name does not. A *viewer* has a read-only link.
+ * There are three kinds of entry:
+ *
+ * - The first entry with `leftLinks` is the kept storage. The next start opens it.
+ * - An entry with `setAsideLinks` is a storage that is *set aside*: its edits must not be sent to
+ *   the group. The next start saves those edits, and deletes the storage.
+ * - An entry with neither is a second copy of the group, which the next start merges into the kept
+ *   storage and then deletes. Or it is the storage of a viewer, who has a read-only link and so no
+ *   edits. That one is only deleted.
  */
 import type { Invite } from '../api/invite.ts'
 import { isReadOnlySecret } from '../engine/input/read-only.ts'
@@ -62,8 +66,9 @@ export function leftLinksOf(group: MovingGroup): readonly Invite[] {
 /** Returns the names of the group's other storages, which have yet to be merged and deleted. */
 export function storagesToMerge(group: MovingGroup): readonly LeftStorage[] {
   const kept = keptStorageOf(group)
-  // A viewer cannot take a member's storage over. It may have unsent edits, so it stays until it is
-  // marked to be set aside.
+  // A device whose current link is read-only cannot merge a storage that was used with a full link.
+  // That storage may have unsent edits, so it is left alone until it is marked to be set aside
+  // (`withKeptStorage`).
   const isMergeable = (left: Invite): boolean => isWritable(group.invite) || !mayBeKept(left)
   return group.movingFrom
     .filter(left => left.cluster !== kept?.cluster && isMergeable(left))
@@ -101,6 +106,10 @@ export function afterSettingAside(group: MovingGroup): readonly LeftStorage[] {
   return markedAside(afterLeaving(group))
 }
 
+/**
+ * Marks each storage of a full link as set aside, and lists the links that its label may name. An
+ * entry that has no `leftLinks` of its own gets its own link and those of the other entries.
+ */
 function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
   const links = storages.flatMap(left => left.leftLinks ?? [])
   return storages.map(left => {
@@ -116,8 +125,10 @@ function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
  * record keeps its storage, since the app may be using it.
  */
 export function afterMeeting(arriving: MovingGroup, twin: MovingGroup): readonly LeftStorage[] {
-  // The twin's storage must be listed for the merge, unless it is listed already, or the arriving
-  // group has no kept storage and so takes it over.
+  // A twin without a kept storage has its data in the storage that is named after its current link.
+  // That storage must be added to the list, so that it is merged. There are two exceptions. If the
+  // twin has a kept storage, `twin.movingFrom` lists that already. If the arriving group has no
+  // kept storage, it simply goes on with the twin's storage.
   const hasOwnEntry = keptStorageOf(twin) !== undefined || keptStorageOf(arriving) === undefined
   const movingFrom = [
     ...arriving.movingFrom,
@@ -141,6 +152,8 @@ export function withKeptStorage<Group extends MovingGroup>(group: Group): Group 
   const kept = keptStorageOf(group) ?? movingFrom.find(mayBeKept)
   if (kept === undefined) return group
   const others = movingFrom.filter(({ cluster }) => cluster !== kept.cluster)
+  // These are the links that some entry names, and that the kept storage does not know of yet. They
+  // are collected oldest first.
   const recordedClusters = new Set([invite, ...leftLinksOf(group)].map(({ cluster }) => cluster))
   const unrecordedLinks = movingFrom
     .flatMap(left => left.leftLinks?.toReversed() ?? [left])

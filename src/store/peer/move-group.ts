@@ -1,8 +1,13 @@
 /**
- * Moves a device's data to its group's new invite link in three steps: freeze the old storage,
- * merge its records into the new group, and delete it. The records keep their versions, so an edit
- * counts once however many members bring it. Each step is idempotent, so a move that was
- * interrupted is simply repeated.
+ * Moves a device's data to its group's new invite link, for `moveGroup`. Each link has a cluster
+ * and a storage of its own, so the move has three steps:
+ *
+ * 1. Start a peer on the old storage, and *freeze* it, so that it takes no more writes.
+ * 2. Export that peer's data as a backup, and import it into the peer of the new link.
+ * 3. Delete the old storage.
+ *
+ * The records keep their versions, so an edit counts once however many members bring it. Each step
+ * is idempotent, so a move that was interrupted is simply repeated.
  *
  * An `engineLink` is no invite link, but a peer's channel to its engine.
  */
@@ -59,8 +64,10 @@ export async function mergeStorage(
 }
 
 /**
- * An export or an import is aborted when its peer gets another leader. That is usual here, because
- * a page stops its peer of the old link soon after the link has changed.
+ * Freezes the old peer, and copies its data into the new one. An export or an import is aborted
+ * when another tab takes over the running of its peer, so the copy is then begun again. Such a
+ * takeover is usual here, because each page stops its peer of the old link soon after the link has
+ * changed.
  */
 async function freezeAndMerge(old: Peer, to: Peer): Promise<void> {
   const oldEngine = PublicPeer.internalsOf(old).engineLink
@@ -103,9 +110,9 @@ async function* renamed(
   const writer = new BackupWriter()
   let hasHead = false
   for await (const { head, entries, graves } of readBackup(backup)) {
-    // The highest cluster time keeps the import from taking the backup for stale. That is safe,
-    // because in a group the graves prevent the return of deleted values, however old the backup
-    // is.
+    // An import takes a backup for stale by its cluster time, because an old backup could bring
+    // deleted values back. The highest cluster time turns that check off. That is safe, because in
+    // a group the graves prevent the return of deleted values, however old the backup is.
     if (!hasHead) yield writer.head({ ...head, cluster, clusterMs: Number.MAX_SAFE_INTEGER })
     hasHead = true
     if (entries.length + graves.length > 0) yield writer.block(entries, { graves })

@@ -1,10 +1,11 @@
 /**
- * Reports each write of this tab when its call ends, before the caller hears of it. Indexes need
- * that: Ada awaits a put and then searches, and must find her entry.
+ * Reports each write of this tab to a listener when its call ends, before the caller hears of it.
+ * Indexes need that: Ada awaits a put and then searches, and must find her entry.
  *
- * The peer's events would not do. A client has no replica whose change would emit one, and an event
- * from another tab may arrive after the call's answer. So this wraps `engineLink.call`, through
- * which every call goes to the peer's engine. A page without indexes loads nothing for it.
+ * The peer's events would not do. A client has no replica whose change would emit one. And if
+ * another tab runs the peer, its event may arrive after the call's answer. So this file wraps
+ * `engineLink.call`, through which every call goes to the peer's engine. The wrapping is done from
+ * outside, so that a page without indexes does not load this code.
  */
 import type { BatchKey } from '../sync/requests/batch.ts'
 import type { CallName } from './service/call-table.ts'

@@ -122,6 +122,10 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #engineLink: EngineLink
   readonly #mirrors: Mirrors
   readonly #internals: BatchDependencies
+  /**
+   * Unsent work that this tab keeps outside the outbox, such as files or a Yjs document. Each kind
+   * is a *part*, and a sign-out asks the parts what would be lost.
+   */
   readonly #parts = new TabParts(caller => this.#engineLink.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #group: Live<GroupState> | undefined
@@ -132,6 +136,9 @@ export class PublicPeer extends EventTarget implements Peer {
     super()
     this.#engineLink = engineLink
     this.#mirrors = new Mirrors(engineLink)
+    // These helpers are shared by all collections of this peer. `edits` are this tab's optimistic
+    // updates, which `editor` makes and `#mirrors`, the in-memory copies of watched data, show.
+    // `clearings` tracks the calls of `deleteList` that are under way.
     const { edits } = this.#mirrors
     const clearings = new Clearings(engineLink)
     const editor = new Editor(engineLink, edits, clearings)
@@ -246,6 +253,8 @@ export class PublicPeer extends EventTarget implements Peer {
           )
         return [checked, this.#request('update', options)] as const
       })
+      // The engine reads the key, and calls back with its siblings and with a `plan`: the write
+      // that it will make, without a value. The app's function runs here, and gives that value.
       const back = async ({ siblings, plan }: UpdateRound): Promise<PlannedWrite> => {
         const values = siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
         const value = change(values, siblings)
@@ -310,7 +319,9 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   sync(scope?: SyncScope): Live<SyncState> {
-    // Programs read the state after `stop()`, to learn whether their writes have arrived.
+    // Programs read the state after `stop()`, to learn whether their writes have arrived. So an
+    // ordinary stop leaves the state as it is, and only a stop for another reason makes it
+    // `'refused'`.
     return untilStopped(
       unlessOrdinary(this.stopped()),
       this.#engineLink.sync(checkScope(scope)),
@@ -482,7 +493,10 @@ export class PublicPeer extends EventTarget implements Peer {
     return this.#afterHooks(() => this.#engineLink.stop())
   }
 
-  /** Calls `stop` synchronously, unless a hook has something to wait for. */
+  /**
+   * Runs the `beforeStop` hooks, and then calls `stop`. That happens synchronously, unless a hook
+   * has something to wait for.
+   */
   #afterHooks(stop: () => Promise<void>): Promise<void> {
     const { options } = this.#engineLink
     const waits = [...options.hooks.beforeStop].flatMap(hook => hook(options) ?? [])

@@ -65,8 +65,9 @@ export function ActionButton({ action, ...rest }: ActionButtonProps): ReactNode 
     await action().catch(onError)
     setBusy(false)
   }
-  // The attribute `disabled` would drop the focus. The second click of a double click must not
-  // answer a warning that the first has brought up.
+  // While it is busy, the button has `aria-disabled`, because the attribute `disabled` would drop
+  // the keyboard's focus. `detail` counts the clicks of a double click. Only the first counts,
+  // because it may bring up a warning, which the second would confirm unread.
   return (
     <button
       aria-disabled={isBusy}
@@ -103,7 +104,8 @@ export function TextForm(props: TextFormProps): ReactNode {
     event.preventDefault()
     if (text.trim() === before.trim()) return onUnchanged?.()
     if (text.trim() === '') return
-    // The user can type the next text at once, and gets this one back if it fails.
+    // A form without a stored text adds something new. It is emptied at once, so that the user can
+    // type the next text. She gets this one back if the call fails.
     if (stored === '') setDraft(undefined)
     onSubmit(text.trim()).catch((error: unknown) => {
       setDraft(typed => (typed?.text ? typed : draft))

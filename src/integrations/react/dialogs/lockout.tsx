@@ -52,7 +52,8 @@ export function LockoutBanners({ group, peer }: GroupProps): ReactNode {
 }
 
 /**
- * Shows the user her code until an owner has confirmed. So long, the lost phone keeps its access.
+ * Shows the user her code until an owner has confirmed her request. Until then, the lost phone
+ * keeps its access.
  */
 export function LockoutCode({ group }: { readonly group: Group }): ReactNode {
   const { words } = useDialogs()

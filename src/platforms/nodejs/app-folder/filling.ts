@@ -20,9 +20,9 @@ const stagingPrefix = '.restoring-'
 
 /**
  * Lets `write` fill a hidden staging folder, and then moves its files into `folder`. The manifest
- * `app.json` moves first and the store last. So no app starts on a part of them, because a manifest
- * without a store counts as a lost volume. A file that the folder has already stays, such as an
- * upload on another disk.
+ * `app.json` moves first, and the store last. If the restore is killed in between, the folder has a
+ * manifest and no store. That looks like a lost volume, on which an app does not start. A file that
+ * the folder has already stays, such as an upload on another disk.
  */
 export async function fillFolder(
   folder: string,

@@ -1,8 +1,14 @@
 /**
  * The startup checks of an app's data folder: may the app start on it, and with which cluster key?
- * They mainly guard against a lost or unmounted volume, because an empty store would tell every
- * device that its lists are empty. The folder's *label* is its manifest, `app.json` (`layout.ts`).
- * An *authority* is the public half of a cluster key.
+ *
+ * They mainly guard against a lost or unmounted volume. Say that Ada's server restarts without its
+ * disk. If it simply began with an empty store, it would tell every device that its lists are
+ * empty. So an app that has a key and no data does not start, unless other servers have the data,
+ * or the operator has asked to *start anew* (`DYNAMESH_START_ANEW`).
+ *
+ * The folder's *label* is its manifest, `app.json` (`layout.ts`). An *authority* is the public half
+ * of a cluster key. An app can have further servers in two ways: `machines` are equal machines that
+ * all store the data, and `join` names servers that this one only joins.
  */
 import { link, readdir, readFile, rename, stat } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
@@ -53,20 +59,23 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   validateFolder(settings, found)
   const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
-  // An app that has a key has had a store. Unless other servers have the data, they are missing.
+  // An app that has had a key has also had a store. If this folder has no data, and no other server
+  // is named that could have them, the volume is missing.
   const mayHaveLostVolume = hadKey && !hasData && !joins
   if (mayHaveLostVolume && !startAnew) throw noStoreError(folder)
   const clusterKey = await keyOf(settings, found)
   const { authority } = clusterKey
-  // A first start on an empty folder looks just like a start after the volume was lost. A start is
-  // known to be deliberate if the operator has asked to start anew, has replaced the key, or has
-  // named other servers, which know the key.
+  // If the key was on the lost volume too, the folder is simply empty, and this start looks just
+  // like a first start. A start is known to be deliberate only if the operator has asked to start
+  // anew, has replaced the key, or has named other servers, which know the key.
   const isKeyReplaced = label !== undefined && label.authority !== authority
   const isDeliberateStart = startAnew || isKeyReplaced || joins
-  // Unless this is set, the folder may stand in for a lost volume, so the server refuses devices
-  // that know another key.
+  // While `takesAllDevices` is false, the folder may stand in for a lost volume. The server then
+  // refuses devices that know another key, which would otherwise take its empty store for the
+  // truth.
   const takesAllDevices = isDeliberateStart || label?.takesAllDevices === true
-  // This start is also the first if an earlier one has crashed between its key and its label.
+  // A first start makes the key, and the label records when. This start also counts as the first if
+  // an earlier one has crashed after it wrote the key, and before it wrote the label.
   const isFirstStart = label === undefined && settings.key === undefined && !hadKey
   const keyMadeAtMs = isFirstStart ? Date.now() : label?.keyMadeAtMs
   const labelText = JSON.stringify({

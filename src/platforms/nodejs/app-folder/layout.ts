@@ -16,7 +16,8 @@ export const appNames = {
   /** The store's part of a backup that was unpacked here. The next start imports it. */
   restored: 'server.backup',
   /**
-   * If that part comes from a continuous backup, this file says where the backup's streams ended.
+   * If `server.backup` comes from a continuous backup, this file says up to where that backup was
+   * restored.
    */
   origin: 'server.origin',
   /**
@@ -38,7 +39,8 @@ export interface AppLabel {
   readonly authority: string
   /**
    * True once an operator has started this folder anew on purpose, has joined it to other servers,
-   * or has replaced its key. Until then, it may have taken the place of a lost volume.
+   * or has replaced its key. Until then, the folder may have taken the place of a lost volume, so
+   * its server refuses the devices that know another key.
    */
   readonly takesAllDevices: boolean
   /** When a start made the key in this folder. A folder from before 0.6.0 lacks this field. */
@@ -102,8 +104,9 @@ export async function* savedFilesIn(
   onLeftOut?: (path: string, why: string) => void
 ): AsyncGenerator<string> {
   const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
-  // The upload receipts in `uploads/.arrived` are listed before the uploads, so that a backup never
-  // has a receipt without its file.
+  // The order matters for uploads. A *receipt* in `uploads/.arrived` says that the server has an
+  // upload, and is written after it. Hidden names are listed first, so the receipts come before the
+  // uploads, and a backup never has a receipt without its file.
   const rank = (name: string): number => {
     if (name.startsWith('.')) return -1
     return parent + name === appNames.uploads ? 1 : 0

@@ -1,7 +1,9 @@
 /**
  * Staggers reconnects after a restart, against a thundering herd. After a deploy all tabs come back
- * at once, and each first asks for the list of peers. A busy server answers with a time at which to
- * ask again. A tab with unsent work goes sooner.
+ * at once, and their handshakes would keep the app's own routes waiting. Before it connects, each
+ * tab asks the server for the list of peers. `nextWaitMs` decides for each such request whether the
+ * tab may go on. If the server is busy, the answer is a time at which to ask again. A tab with
+ * unsent work does not wait that long.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
@@ -20,8 +22,9 @@ const handshakesMax = 8
  * so counting handshakes would react too late.
  *
  * The requests fill a leaky bucket, which holds `tabsMax` and drains one in each `drainMs`. A level
- * of `tabsMin` is a burst. While tabs that were told to wait are still to come back, a burst begins
- * only at `whileQueueing`, because their retry timers are not exact.
+ * of `tabsMin` is a burst. While tabs that were told to wait are still to come back, the level must
+ * reach `whileQueueing`. Their timers are not exact, so several may return together, and should not
+ * be sent away again for that.
  */
 const burst = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, drainMs: 20 } as const
 /**

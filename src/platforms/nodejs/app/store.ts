@@ -80,9 +80,9 @@ export interface AppStore extends Pick<
 }
 
 /**
- * The peer's *inner* listener, which is handed the WebSockets of the app's port. Its own port
- * carries no traffic, but libp2p accepts sockets, and relays for members, only while it has a
- * listener.
+ * The peer's *inner* listener. Devices connect to the app's own HTTP port, and the app hands their
+ * WebSockets to this listener. Its own port therefore carries no traffic. It is needed all the
+ * same, because libp2p accepts sockets, and relays for members, only while it has a listener.
  */
 const innerListener = {
   listen: '/ip4/127.0.0.1/tcp/0/ws',
@@ -90,7 +90,8 @@ const innerListener = {
 }
 const lockedRetryMs = 200
 /**
- * How long after a start the storage yields to new connections. All tabs have reconnected by then.
+ * For this long after a start, the storage pauses its work in favour of new connections. All tabs
+ * have reconnected by then.
  */
 const givingWayMs = 120_000
 
@@ -108,7 +109,8 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       ...nodejsTransports,
       load: needs => loadTransports(needs, sockets => (handedSockets = sockets))
     },
-    // A device that learned the inner port would dial it on its own machine.
+    // The inner listener's address is not published. It is a loopback address, which a device would
+    // dial on its own machine.
     published: addresses => addresses.filter(address => !innerListener.form.test(address))
   })
   const backupStart = settings.backup && {
@@ -139,12 +141,13 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     await opened.writeLabel()
     if (backupStart && stores) backup = await startBackup(peer, backupStart, folder)
     else await recordBackupGap(peer, message => logger.warn(message))
-    // The machine connects late, because the others send writes at once, and those wait for the
-    // app's model.
+    // A returning machine connects to the others as late as possible. They send it writes at once,
+    // and those have to wait until the app has given this peer its model.
     await connect?.()
     const island = islandMs === undefined ? undefined : await allowIslandMode(peer, islandMs)
-    // After a restore, the tickets that were issued before it are ended. Only a server that is
-    // alone waits for that, since it needs no other peer's answer.
+    // After a restore, the tickets that were issued before it are invalidated. That takes a read of
+    // the restore's record. Only a server that is alone waits for it, since that server needs no
+    // other peer's answer.
     const earlierTicketsEnded = endEarlierTickets(peer).catch(() => undefined)
     const isOnlyServer = stores && peer.members().every(({ self, durable }) => self || !durable)
     if (isOnlyServer) await earlierTicketsEnded
@@ -213,7 +216,8 @@ function peerOptions(
   { key, authority, stores, isNewMachine }: AppFolder
 ): PeerOptions {
   const { cluster, peer, logger } = settings
-  // The first app server publishes no address, so it has to be able to dial every other one.
+  // An app server without a store listens on all interfaces. The first app server publishes no
+  // address, so the others cannot dial it, and it has to be able to dial each of them.
   const role = stores
     ? {
         storage: join(settings.folder, appNames.store),
@@ -276,7 +280,8 @@ async function importRestored(peer: Peer, file: string, settings: StoreSettings)
 }
 
 async function importFile(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
-  // Other servers have gone on, and an old backup must not bring back what they have deleted.
+  // If this server joins others, those have gone on since the backup. An old backup must not bring
+  // back what they have deleted, so its stale copies are skipped.
   const stale = settings.join.length > 0 ? 'skip' : 'restore'
   const { skipped } = await peer.import(createReadStream(file), { stale })
   if (skipped > 0 && !peer.members().some(({ self, durable }) => durable && !self))

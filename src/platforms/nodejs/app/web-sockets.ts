@@ -1,6 +1,8 @@
 /**
- * Gives a WebSocket of the app's own port to a peer, which applies its limits for unauthenticated
- * connections.
+ * Passes a WebSocket that has arrived at the app's own HTTP port on to a peer. That is the peer of
+ * this process or, if this app server stores nothing, that of another server. The request is
+ * stripped to what the peer needs. That includes the client's address, by which the peer applies
+ * its limits for unauthenticated connections.
  */
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -38,7 +40,8 @@ export function requestForPeer({
   headers,
   socket: { remoteAddress }
 }: IncomingMessage): HandedRequest {
-  // A member names the server that it wants, as behind a balancer.
+  // Behind a load balancer, a member names the server that it wants in the query `to`. Only that
+  // part of the URL is passed on.
   const [query = ''] = /\?to=\w{1,128}$/.exec(url) ?? []
   // A proxy on a Unix socket has no address, and is on this machine.
   const hops = [headers['x-forwarded-for'] ?? [], remoteAddress ?? '127.0.0.1'].flat()

@@ -36,7 +36,8 @@ type FileKind = 'files' | 'uploads'
 interface TrackedFile {
   readonly row: FileRow
   /**
-   * Only for the app's own files: a text that changes with each write, and the time of the copy.
+   * Only for the app's own files: a text that changes with each write to the file
+   * (`fingerprintOf`), and the monotonic time at which the file was last copied.
    */
   readonly fingerprint?: string
   readonly copiedAtMs?: number
@@ -51,8 +52,9 @@ const hourMs = 3_600_000
  */
 const delaysPerScan = 40
 /**
- * A file skips scans in proportion to its size, in units of this many bytes, so that a busy
- * database does not fill the bucket.
+ * A changed file is copied less often the larger it is, so that a busy database does not fill the
+ * bucket. It waits one scan interval for each `bytesPerScan` of its size. By default, a database of
+ * 10 MiB is thus copied every ten minutes.
  */
 const bytesPerScan = 2 ** 20
 const snapshotsPerBatch = 32
@@ -97,8 +99,9 @@ export class AppFiles implements StreamFiles {
   }
 
   /**
-   * Sends the files that the bucket lacks, and returns the rows of all files for a snapshot. The
-   * first call starts the periodic scans.
+   * Sends the files that the bucket lacks, and returns the rows of all files. The stream calls it
+   * when it writes a snapshot, which is a full copy of the server's data. `stream` is the number of
+   * that stream. The first call starts the periodic scans.
    */
   async all(stream: number): Promise<Iterable<Row>> {
     const isFirst = this.#chunks === undefined
@@ -147,8 +150,9 @@ export class AppFiles implements StreamFiles {
 
   async changed(paths: readonly string[]): Promise<void> {
     const sending = paths.map(path => this.#sendUpload(uploadsPrefix + path).catch(() => undefined))
-    // The wait is bounded. A device keeps a large file in its cache, and sends it again if a
-    // restore lacks it.
+    // The wait is bounded, so a large upload may be acknowledged before the bucket has it. That is
+    // acceptable, because its device keeps it in its cache, and sends it again if a restore lacks
+    // it.
     await atMost(systemClock(), 2 * streamWaitMs, Promise.all(sending))
   }
 
@@ -222,8 +226,9 @@ export class AppFiles implements StreamFiles {
   }
 
   /**
-   * Returns the names of the files in the folder, and of the tracked ones that have gone. It throws
-   * if the disk is missing, which must not look as if all were deleted.
+   * Returns the names of the files of this kind in the folder, and of the tracked ones that have
+   * gone. It throws if the disk is missing. Otherwise all files would seem to be gone, and the
+   * backup would record them as deleted.
    */
   async #names(kind: FileKind): Promise<ReadonlySet<string>> {
     const isForUploads = kind === 'uploads'
@@ -348,8 +353,8 @@ export class AppFiles implements StreamFiles {
       const row = await this.#sendCopy(copy)
       const sentLogs = new Map<string, TrackedFile>()
       for (const suffix of logs) sentLogs.set(suffix, { row: await this.#sendCopy(copy + suffix) })
-      // Nothing is awaited between these rows, so no restore point has a database with the log of
-      // another copy.
+      // The database and its logs are recorded without an `await` in between. So no restore point
+      // has a database together with the log of another copy.
       this.#track(name, {
         row,
         fingerprint: fingerprints.get(name) ?? '',

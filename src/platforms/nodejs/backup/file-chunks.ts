@@ -101,8 +101,9 @@ export class FileChunks {
   }
 
   /**
-   * Learns which chunks the bucket has. Only chunks that were known before the listing can count as
-   * gone, because one that is sent meanwhile may be missing from it.
+   * Learns which chunks the bucket has. A known chunk that the listing lacks is forgotten. That
+   * applies only to chunks that were known before the listing began, because one that is sent
+   * meanwhile may be missing from it.
    */
   async list(): Promise<void> {
     const gone = new Set(this.#stored)
@@ -163,7 +164,10 @@ export class FileChunks {
     for (const chunk of chunksOf(this.#stream, row)) this.#unusedSinceMs.set(chunk, this.#nowMs)
   }
 
-  /** Deletes the chunks that were unused already at the oldest restore point. */
+  /**
+   * Deletes the chunks that were unused already at the oldest restore point, whose time is
+   * `oldestMs`. `rows` are the present files, whose chunks are in use.
+   */
   async prune(rows: Iterable<FileRow>, oldestMs: number, bucketNowMs: number): Promise<void> {
     this.#bucketNowMs = bucketNowMs
     const unreferenced = new Set(this.#stored)

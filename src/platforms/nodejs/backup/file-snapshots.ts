@@ -1,7 +1,8 @@
 /**
- * Takes consistent snapshots of an app's own files, in a child process. If the app's own process
- * closed a file that SQLite has open, it would lose SQLite's locks on it, and a second process
- * could then damage the database.
+ * Takes consistent snapshots of an app's own files, such as a SQLite database, for the backup. It
+ * copies them in a child process. POSIX drops all of a process's locks on a file when that process
+ * closes any descriptor of it. So a copy in the app's own process would release SQLite's locks, and
+ * a second process could then damage the database.
  */
 import { execFile, execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -91,8 +92,9 @@ async function copyInChildProcess(pairs: readonly Pair[]): Promise<readonly stri
 }
 
 /**
- * Copies a file that was written during each attempt. This thread blocks meanwhile, so the app
- * cannot write. Returns the outcome, or `undefined` if the child process fails.
+ * The fallback for a file that the app has written during each attempt to copy it. The child
+ * process runs once more, and this thread blocks meanwhile, so the app cannot write. Returns the
+ * outcome, or `undefined` if the child process fails.
  */
 function copyBlocking(pair: Pair): string | undefined {
   try {

@@ -1,10 +1,16 @@
 /**
- * Point-in-time restore from the continuous backup, into an app's folder or into a new server. The
- * restore point itself is read by `store/backup/`. It has the store's records in *blocks*, and the
- * rows that name the app's files (`file-chunks.ts`).
+ * Point-in-time restore from the continuous backup, into an app's folder or into a new server. A
+ * *restore point* is the state of the backup at one moment, and is read by `store/backup/`. It has
+ * the store's records in *blocks*, and the rows that name the app's files (`file-chunks.ts`).
+ *
+ * An app is restored in two steps. `restoreFolder` writes its files into the folder, and its store
+ * as one backup file beside them. Once the peer runs, `importUnpacked` imports that file. A server
+ * of `dynamesh start` has no files, and `restoreServer` imports the blocks directly.
  *
  * A *label* is the small file that marks a folder as an app's, or a bucket as a backup. A server's
- * *checkpoint* is its local record of where it stands in the backup.
+ * *checkpoint* is its local record of where it stands in the backup. Its field `noted` is the
+ * number of a segment of the backup, and is missing if the server has never had one. A server
+ * writes to the backup only while it holds the *backup lease*.
  */
 import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { createReadStream, existsSync } from 'node:fs'
@@ -106,7 +112,7 @@ export class FoundBackup {
       unwritten.add(name)
       await writeFile(path, read(), writeOptions)
       unwritten.delete(name)
-      // A sweep of old uploads goes by this time.
+      // The file gets its original time, by which the clean-up of old uploads judges its age.
       await utimes(path, changedAtMs / 1000, changedAtMs / 1000)
     })
     // A half-written file is deleted, and so is an upload's receipt in `uploads/.arrived/`. Without
@@ -158,7 +164,8 @@ export async function findRestorePoint(
   wanted: Omit<RestoreOptions, 'sealed'> &
     Pick<BackupStart, 'warn'> & { readonly cluster?: string | undefined }
 ): Promise<FoundBackup | undefined> {
-  // A wrong setting fails here at once. Only a bucket that has answered is waited for.
+  // The first read is not retried, so that a wrong setting fails at once. Once the bucket has
+  // answered, later reads are retried.
   const direct = sealedBucketOf(backup)
   const cluster = (await direct.readLabel(wanted.cluster)) ?? wanted.cluster
   const sealed = withRetryingReads(direct, { ...wanted, clock: systemClock() })
@@ -205,7 +212,8 @@ export async function restoreFolder(
   if (found === undefined) return
   await fillFolder(folder, async staging => {
     await found.withProgress(start.warn, found.unpack(staging))
-    // A folder with a label has lost only its store, or a restore was cut off in it.
+    // A folder that had a label before has lost only its store, or a restore was cut off in it. The
+    // files in it are then the app's own, and need neither of the checks below.
     if (hadLabel) return
     if (hasLabel())
       throw new StoreError(

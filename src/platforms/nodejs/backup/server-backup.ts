@@ -42,8 +42,8 @@ export interface ServerBackup {
    */
   access(damaged?: readonly string[]): Promise<BackupAccess>
   /**
-   * Stops the backup and the peer. The peer stops after the files are sent, which needs its folder,
-   * and before the last segment.
+   * Stops the backup and the peer. The files are sent first, while the peer still holds its folder.
+   * Then the peer stops, and the last segment is uploaded, which so has all of the peer's commits.
    */
   stop(): Promise<void>
 }
@@ -86,7 +86,8 @@ export async function startBackup(
       }
     },
     stop: async () => {
-      // A supervisor may kill the process before a long verification has ended.
+      // The changed files begin to go out at once. `drain` may wait for a long verification of the
+      // backup, and a supervisor may kill the process before that has ended.
       void files?.sendChangedOwn()
       await stream.drain()
       await files?.stop()
@@ -101,8 +102,9 @@ export async function startBackup(
 }
 
 /**
- * Call at a start without a backup. If the server had one, this records the gap, so that a later
- * segment can tell a restore of it.
+ * Call at a start without a backup. If the server had a backup before, its commits from now on are
+ * missing from it. This records that gap. If the backup is turned on again, its next segment says
+ * so, and a restore can warn of the gap.
  */
 export async function recordBackupGap(peer: Peer, warn: BackupStart['warn']): Promise<void> {
   const { storage } = runOf(peer)
@@ -118,8 +120,10 @@ export async function recordBackupGap(peer: Peer, warn: BackupStart['warn']): Pr
 }
 
 /**
- * Identifies this folder on this boot of this machine. Holding the lock of the same folder proves
- * that the previous process has ended. The lock of a copy proves nothing.
+ * Identifies this folder on this boot of this machine. The backup stores that id with its lease. A
+ * server that finds its own id there holds the lock of the very folder that the previous writer
+ * used, which proves that the previous writer has ended. A copy of the folder has another id,
+ * because its lock proves nothing.
  */
 async function folderIdOf(folder: string): Promise<string> {
   const machine = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(hostname)

@@ -1,7 +1,8 @@
 /**
- * A map of rows, for a restore, that spills to a temporary SQLite file when it outgrows its memory.
- * An app that has just imported a million entries has them all in segments, and must restore itself
- * on a small host.
+ * A map of rows that spills to a temporary SQLite file when it outgrows its memory. A restore uses
+ * it for the rows that have changed since the backup's last snapshot, which it reads from the
+ * *segments* of the backup's log. Those can be many: an app that has just imported a million
+ * entries has them all in segments, and must still restore itself on a small machine.
  */
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { StoreError } from '../../../dynamo/core/errors.ts'

@@ -22,8 +22,9 @@ export interface SqliteSnapshot {
   /** SQLite's online backup. It waits up to `busyMs` for a writer's lock. */
   copyAsReader(file: string, copy: string, busyMs: number): Promise<void>
   /**
-   * False if the copy may be torn. A file that is no database and has no logs always counts. The copy
-   * begins after `tickMs`, for a file system that gives two writes within that time one time stamp.
+   * Copies the file without a lock, and returns false if the copy may be torn. The copy of a file
+   * that is no database and has no logs always counts. The copy begins only after `tickMs`. A file
+   * system may give two writes within that time the same time stamp, which would hide the second.
    */
   copyUnlocked(file: string, copy: string, tickMs: number): Promise<boolean>
 }

@@ -16,11 +16,11 @@ export async function compact(storage: Storage, signal: AbortSignal): Promise<vo
     } while (after !== undefined)
   }
   await rewriteAll()
-  // One pass is not enough. It turns LevelDB's log into a table file that still has each deleted
-  // value beside its delete, and LevelDB rewrites a table of its lowest level only to merge an
-  // overlapping one in. So one more commit is made, which deletes nothing. Like any commit, it
-  // rewrites the row with the storage's byte count. That row is in the first table too, so the two
-  // tables overlap, and the second pass merges them.
+  // One pass is not enough. It turns LevelDB's write-ahead log into a table file, which still has
+  // each deleted value beside its delete marker. LevelDB rewrites a table of its lowest level only
+  // in order to merge an overlapping table into it. So this makes such a table, by one more commit,
+  // which deletes nothing. Like any commit, it rewrites the row with the storage's byte count. That
+  // row is in the first table too, so the two tables overlap, and the second pass merges them.
   await storage.write([{ type: 'delete', key: noRow }])
   await rewriteAll()
 }

@@ -30,7 +30,9 @@ export async function* rangePages(
       firstPage: { from: options.from, to: options.to },
       limit: Math.min(remaining, pageItems)
     })
-    // Owners that answer again give a newer page than the cached ones before it.
+    // A page with `from: 'kept'` comes from this peer's cache, because no owner has answered. If
+    // the owners answer again in the middle of the range, their pages are newer than the cached
+    // ones before, so the range no longer counts as whole.
     const isWhole = page.isWhole && (page.from === 'kept' || !hadCachedPage)
     hadCachedPage ||= page.from === 'kept'
     yield { items: page.entries, from: page.from, isWhole }

@@ -83,8 +83,8 @@ export function ringTools(peer: Peer): RingTools & BulkHints {
           writesPerMinute: writes
         })),
         largest: largest.map(({ key, bytes }) => ({ key: keyText(key), bytes })),
-        // A key whose conflicts were merged may not be among those with the most siblings, and then
-        // has no count. It has at least one sibling.
+        // The count of siblings is 0 for a key that has had conflicts lately, but was not reported
+        // among the keys with the most siblings. Every key has at least one sibling, so 1 is shown.
         conflicting: conflicting.map(({ key, siblings, conflicts }) => ({
           key: keyText(key),
           siblings: Math.max(siblings, 1),

@@ -58,7 +58,8 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
     close: async settle => {
       const closed = once(server, 'close')
       server.close()
-      // Once the peer has stopped, the socket at this path may be that of the next process.
+      // The socket is removed before the peer stops. Afterwards the next process may have taken the
+      // folder, and the socket at this path would be its own.
       await endpoint.release().catch(() => undefined)
       await settle()
       server.closeIdleConnections()

@@ -31,8 +31,9 @@ export function rightsLost(
   before: TicketTerms | undefined,
   after: TicketTerms | undefined
 ): number {
-  // A grant is lost unless the remaining grants cover its keys, which `keepsReading` tests for
-  // either right. A grant for presence rooms must remain with the very same prefix.
+  // A grant is lost unless the remaining grants cover its keys. `keepsReading` makes that test, but
+  // only for the right to read. So `grantsWith` presents the grants of either right as grants to
+  // read. A grant for presence rooms must remain with the very same prefix.
   const countLost = (right: Right): number => {
     const remaining = grantsWith(after, right)
     // `keepsReading` ignores grants for rooms, so their prefixes are compared here.
@@ -44,8 +45,9 @@ export function rightsLost(
           grant.ending === undefined ||
           (ending !== undefined && equalBytes(grant.ending, ending))
       )
-    // A grant's `ending` is an author suffix, such as `~ada`, which limits writes to own entries.
-    // Such a grant covers only grants with the same suffix.
+    // A grant's `ending` is an author suffix, such as `~ada`, which limits its writes to Ada's own
+    // entries. So for writing, such a grant covers only grants with the same suffix. This map
+    // caches the covering grants for each suffix.
     const byAuthorSuffix = new Map<string, readonly Grant[]>()
     const isCovered = (grant: Grant): boolean => {
       if (isForRooms(grant)) return rooms.has(toMapKey(grant.prefix))

@@ -161,10 +161,12 @@ export class TicketHolder {
       // There is none, or it is of another authority.
     }
     const waitMs = this.held === undefined ? timeoutMs : startWaitMs
-    // In a takeover the other tabs cannot be asked yet. This tab may have no login, and its ticket
-    // must not replace theirs, so a valid stored ticket stays.
+    // In a takeover the other tabs cannot be asked yet. Say that Ada has signed in in one tab, and
+    // an older tab without a login takes over. Its ticket must not replace hers. So a valid stored
+    // ticket stays, and this tab's ticket is adopted only if it loses no right (`#answerOf`).
     const keepsStoredTicket = isTakeover && this.#sources.hasFunction && this.#isValid(this.held)
-    // Skip the early retry too, which would replace the held ticket with that of this tab.
+    // The backoff would soon begin a full fetch, which could replace the stored ticket with that of
+    // this tab after all.
     if (keepsStoredTicket) this.#backoffMs = 0
     const fetching = keepsStoredTicket
       ? this.#ask(this.#preferredTab).then(() => undefined)
@@ -199,7 +201,10 @@ export class TicketHolder {
     if (failure !== undefined) throw failure
   }
 
-  /** A tab has opened, and may have a login that the others lack. Its ticket is tried. */
+  /**
+   * A tab has opened, and may have a login that the others lack. Its ticket is adopted if it loses
+   * no right. If the held ticket is still not valid after that, all tabs are asked.
+   */
   async try(tab: string): Promise<void> {
     const { ticket } = await this.#ask(tab)
     if (ticket !== undefined && !this.#isValid(this.held)) await this.#fetch()
@@ -248,6 +253,7 @@ export class TicketHolder {
     return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
   }
 
+  /** True if a single grant to write covers both keys. */
   hasGrantOverBoth(one: Uint8Array, other: Uint8Array): boolean {
     const grants = this.held?.terms.grants ?? []
     const overOther = grantsOverKey(grants, other)
@@ -261,7 +267,9 @@ export class TicketHolder {
   }
 
   /**
-   * True while a server may still validate a write by the role that an earlier ticket has named.
+   * True for a short time after a new ticket has changed a label, such as the user's role in a
+   * team. The new ticket may not have reached all servers, so a server may still validate a write
+   * by the earlier role.
    */
   get hasNewLabels(): boolean {
     return this.#platform.clock.monotonicMs() - this.#labelsChangedAtMs < ticketMs.spreading
@@ -295,6 +303,7 @@ export class TicketHolder {
     )
   }
 
+  /** True if the holder may not write this key, but may write entries of her own in its list. */
   #grantsOnlyOwn(key: Uint8Array): boolean {
     return !this.grants('write', key) && grantsAdding(this.held?.terms.grants ?? [], key)
   }
@@ -321,7 +330,10 @@ export class TicketHolder {
     return this.#fetching
   }
 
-  /** A fetch that is under way may have begun before the grants changed. */
+  /**
+   * Fetches after the fetch that is under way, because that one may have begun before the grants
+   * changed.
+   */
   async #fetchAnew(): Promise<void> {
     await this.#fetching
     await this.#fetch()
@@ -340,7 +352,8 @@ export class TicketHolder {
   async #adoptFrom(tab: string): Promise<void> {
     if (!this.#sources.tabs.includes(tab)) return this.#adoptBest()
     const number = ++this.#renewals.begun
-    // A call that is under way may have begun before the login.
+    // A call of this tab's function that is under way may have begun before the user signed in or
+    // out. So it is waited out, and the function is called again.
     await this.#pendingAnswers.get(tab)
     const answer = await this.#ask(tab)
     if (answer.ticket === undefined) return this.#adoptBest(new Map([[tab, answer]]))
@@ -362,7 +375,9 @@ export class TicketHolder {
       : (tabs[0] as string)
     const adoptionsBefore = this.#adoptions
     const isOver = (): boolean => this.#adoptions !== adoptionsBefore
-    // While the held ticket is valid, a slow preferred tab gets as much time as if it were alone.
+    // An acceptable answer leaves the other tabs only a short time to answer. While the held ticket
+    // is valid there is no hurry, so only the preferred tab's answer counts as acceptable. A slow
+    // preferred tab then gets as much time as if it were alone.
     const isAcceptable = (tab: string, { ticket }: Answer): boolean =>
       ticket !== undefined && (tab === preferredTab || !this.#isValid(this.held))
     await askTabs(
@@ -422,7 +437,8 @@ export class TicketHolder {
           'ERR_NOT_ADMITTED',
           `its new role ${ticket.terms.role} needs a restart`
         )
-      // An answer from before a sign-out in another tab must not undo that sign-out.
+      // Say that Ada signs out in another tab, which calls `renew`, while this answer is on its
+      // way. The answer still has her rights, and adopting it would undo the sign-out.
       const isOvertaken = renewal !== this.#renewals.adopted
       if (!isOvertaken && this.#isValid(ticket) && this.#keepsAllRights(ticket)) {
         this.#preferredTab = tab
@@ -454,10 +470,11 @@ export class TicketHolder {
     const batch: StorageOperation[] = [
       { type: 'put', key: ticketKey, value: utf8(ticketText(held)) }
     ]
-    // The startup cache would let the next page show what the earlier ticket could read. The
-    // leading tab writes a new one.
+    // The *startup cache* is the row by which the next page shows stored data before its peer runs.
+    // It lists what the earlier ticket could read, so it is deleted. The leading tab writes a new
+    // one.
     if (readsLess) batch.push({ type: 'delete', key: lastRunKey })
-    // Without the ticket's row, the next start waits for a ticket.
+    // A failure is harmless: without the ticket's row, the next start waits for a ticket.
     await this.#storage.write(batch).catch(() => undefined)
   }
 
@@ -474,8 +491,9 @@ export class TicketHolder {
   #nextBackoffMs(hasSucceeded: boolean, isFresh: boolean): number {
     const doubledMs = Math.max(2 * this.#backoffMs, ticketMs.retry)
     if (!hasSucceeded) return Math.min(doubledMs, ticketMs.retryMax)
-    // If this clock is ahead, fresh tickets look expired, or nearly so. The backoff then goes on,
-    // but stays below half of the ticket's lifetime.
+    // If this device's clock is ahead, even fresh tickets look expired, or nearly so, and the peer
+    // would fetch without a pause. So the backoff then goes on. It stays below half of the ticket's
+    // lifetime, so that the ticket is renewed before it really expires.
     const lifetimeMs = this.#leftMsAt(0)
     const backoffMsMax = Math.min(lifetimeMs / 2, ticketMs.retryMax)
     const isAfterCutoff = (this.held?.terms.issuedMs ?? 0) > this.#cutOffMs

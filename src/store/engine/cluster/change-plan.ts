@@ -1,6 +1,7 @@
 /**
- * Plans a membership change: resolves member names, computes the ring before and after, and
- * estimates how much would move.
+ * Plans a membership change for `peer.planChange()`, so that an operator can see its effect
+ * beforehand. It resolves the members' names, computes the ring before and after, and estimates how
+ * much data would move. It changes nothing.
  */
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { ringChange, type RingChange } from '../../../dynamo/core/ring/change-plan.ts'

@@ -25,8 +25,9 @@ export function heirsOf({ ringPeer }: Run): readonly PeerId[] {
 }
 
 /**
- * Begins to leave. `heirs` are the other members at the time when `leave()` was called. That call
- * first waits for the outbox, and they may have been evicted meanwhile.
+ * Begins to leave. `heirs` are the other members at the time when `leave()` was called. They are
+ * passed in because that call first waits for the outbox to be sent, and they may have been evicted
+ * during that wait.
  */
 export function depart(
   { driver, events, options, ringPeer }: Run,

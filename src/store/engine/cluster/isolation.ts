@@ -18,7 +18,10 @@ export function isIsolated(ringPeer: RingPeer, joinAddresses: readonly string[])
   return entryPeersOf(joinAddresses).some(entry => isExpected(ringPeer, entry))
 }
 
-/** `entry` is the id of a peer to join by, or its URL. */
+/**
+ * True if this peer should be able to reach `entry`, which is the id of a peer to join by, or its
+ * URL. That is so unless the entry is known to have left the cluster.
+ */
 function isExpected(ringPeer: RingPeer, entry: string): boolean {
   // Servers often share one list of addresses, so a peer may find its own there.
   if (entry === ringPeer.self) return false

@@ -39,8 +39,9 @@ export function links(
   const failures = joinFailures(join, network)
   const joinFailure = failures.find(({ reason }) => !addressReasons.has(reason)) ?? failures[0]
   const joinObstacle = joinFailure && { reason: joinFailure.reason, message: joinFailure.message }
-  // A peer that dials an address of `join`, or a client with a connection to some server, does not
-  // depend on a server's own addresses.
+  // A server's own addresses may be of no use from here, as behind a proxy, and the obstacle would
+  // then mislead. They do not matter if this peer has another way to the server: it is dialling an
+  // address of `join`, or it is a client whose connected server forwards its messages.
   const hasOtherWay = joinObstacle !== undefined || (ringPeer.gate.isClient && connections.size > 0)
   return others.map(({ peerId: peer, addresses, durable }) => {
     const connection = connections.get(peer)
@@ -65,7 +66,11 @@ export function links(
   })
 }
 
-/** The link to a server that this peer cannot dial by the server's own addresses. */
+/**
+ * The link to a server that this peer cannot dial by the server's own addresses. If another server
+ * forwards this client's messages there, nothing is wrong. Otherwise the obstacle is that of the
+ * `join` address (`ofJoin`), or the server is simply away.
+ */
 function undialledServer(ringPeer: RingPeer, peer: PeerId, ofJoin: Obstacle | undefined): Link {
   const isForwarded = ofJoin === undefined && ringPeer.gate.isClient && ringPeer.isReachable(peer)
   return isForwarded

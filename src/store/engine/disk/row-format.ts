@@ -48,8 +48,9 @@ export async function formatOf(
 ): Promise<number> {
   const [number, firstSeed, firstCluster, ...seeds] = rows
   const { location, recovered } = storage.status()
-  // A damaged number need not stop the start. A format that this version would misread also raises
-  // the storage's own version label, which its adapter checks at the opening.
+  // If the row with the number is damaged, the format counts as 2, and the start goes on. That is
+  // safe even for a later format: one that this version would misread also raises the version label
+  // of the storage itself, which the adapter has checked when it opened the storage.
   const format = number instanceof Uint8Array ? decodeNumber(number) : 2
   if (format > storedFormat) throw unknownFormatError(location, format)
   if (firstSeed !== undefined || firstCluster !== undefined) return 1

@@ -4,9 +4,15 @@
  * lost.
  *
  * The *seed* is the secret of the key pair. The *description* names the storage's cluster, with its
- * partitions and replicas. A *dot* is the unique version of one write, and to *mint* a dot is to
- * assign it. An *epoch* keeps the dots of a key apart when its copy is dropped and made again. The
- * glossary in `src/dynamo/README.md` has the other terms.
+ * partitions and replicas. The *replica id* names this storage, and changes when it has lost data.
+ *
+ * Much of this file makes sure that no *dot*, the unique version of one write, is assigned
+ * (*minted*) twice. Two writes with one dot would look like one, and the second would be lost. A
+ * key's copy counts its own dots, so a copy that is dropped and made again would begin to count
+ * anew. Each new copy therefore gets a new number, its *epoch*, which is part of its dots. The
+ * *epoch lease* is a stored bound above all epochs that were used.
+ *
+ * The glossary in `src/dynamo/README.md` has the other terms.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
@@ -398,7 +404,11 @@ type Bookkeeping = Pick<
   'replica' | 'epochLease' | 'settledRing' | 'contactRow' | 'mintingId'
 >
 
-/** Loads the replica's bookkeeping. Discards all of it if any part was lost. */
+/**
+ * Loads the replica's *bookkeeping*: its id, and the rows that are valid only together with that
+ * id. If the storage has lost any data, it may have forgotten dots that it has minted. It then gets
+ * a new replica id and a new epoch lease, and no longer counts as having settled a ring.
+ */
 async function loadBookkeeping(
   storage: Storage,
   newReplicaId: () => ReplicaId,
@@ -424,7 +434,8 @@ async function loadBookkeeping(
     epochLease: lease === undefined ? 1 : decodeNumber(lease),
     settledRing: settled === undefined ? '' : textOf(settled),
     contactRow,
-    // If this storage is a copy, the original may have gone on minting dots under that id.
+    // If this storage was copied from another, the original may have gone on minting dots under the
+    // saved id. So the copy must not use that id.
     mintingId: storage.mayBeCopy?.() === true ? undefined : unlessDamaged(mintingId)
   }
   return { bookkeeping, newRows: [] }
@@ -448,17 +459,20 @@ function newBookkeeping(
 }
 
 /**
- * First epoch of a new storage, in the lower half of the epoch range. After a long absence a peer
- * recognises its own latest writes by epoch, whatever id they were minted under. So different
- * storages must use different epochs, or Ada's peer could take Ben's write for its own.
+ * Returns the first epoch of a new storage. It follows from the random replica id, and lies in the
+ * lower half of the epoch range.
+ *
+ * Different storages must use different epochs. A peer that is back from a long absence recognises
+ * its own latest writes by their epochs, whatever id they were minted under. If all storages began
+ * at 1, Ada's peer could take Ben's write for its own.
  */
 function initialEpoch(replica: ReplicaId): number {
   return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1
 }
 
 /**
- * Copies keep their epochs under the new replica id, so a re-created copy needs an epoch that none
- * of them has.
+ * Returns the first epoch of a storage that has lost data. Its remaining copies keep their epochs
+ * under the new replica id. So a copy that is made again needs an epoch that none of them has.
  */
 async function epochAboveAllCopies(
   storage: Storage,
@@ -558,7 +572,11 @@ async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
   }
 }
 
-/** The row that names the cluster's keys, if they changed since the last run. */
+/**
+ * Returns the row that names the cluster's public keys, if those have changed since the last run.
+ * Throws if the storage was used with a secret and is now opened without one, unless
+ * `mayBeUnguarded` allows that.
+ */
 function ticketKeysRowIfChanged(
   stored: Uint8Array | undefined,
   configuration: ClusterConfiguration,
@@ -581,8 +599,10 @@ export function ownTicket(
 }
 
 /**
- * The stored members, with tickets reissued under the current keys. Otherwise members that have not
- * restarted with a new secret would drop out of the ring until they do.
+ * Returns the stored members, with their tickets issued anew under the current secrets. In a
+ * cluster with a secret, any peer can issue those. Say that the secret is being replaced, and this
+ * server has restarted with the new one. The stored tickets of the other members are of the old
+ * secret, so those members would drop out of its ring until they have restarted too.
  */
 function withTickets(
   view: MembershipView,

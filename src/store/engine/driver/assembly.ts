@@ -133,8 +133,9 @@ function ownMemberOf(
     { weight, durable, settleMs: isClient ? 0 : options.settleMs },
     hasOthers
   )
-  // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
-  // peers may have them.
+  // A peer may lack its keys if it is new, was not up when it stopped, or stored no data until now.
+  // It then starts as `joining`, provided that there are others who may have them: known members,
+  // or the peers of the option `join`. A full replica is up from its start.
   const beginsToStoreData = lastRecord !== undefined && !storesData(lastRecord) && start.weight > 0
   const lacksKeys = state.isNew || lastRecord?.status !== 'up' || beginsToStoreData
   const mustJoin = lacksKeys && hasOthers
@@ -148,8 +149,10 @@ function ownMemberOf(
 }
 
 /**
- * A server that shares the ring with others begins with the weight and zone of its last run, and
- * moves to the configured ones from there (`handoff/placement-change.ts`).
+ * A server's *placement* is its weight and its zone. If its options have changed them, and it
+ * shares the ring with others, data has to move. So it begins with the placement of its last run
+ * (`own`), and moves to the configured one (`placement`) from there
+ * (`handoff/placement-change.ts`).
  */
 function withLastPlacement(
   own: RingPeerOptions['own'],
@@ -248,8 +251,9 @@ function sharedWork(
 
 /**
  * False for a browser with full replication, which takes a new *minting id*, its name in vector
- * clocks, for each run. It cannot tell that its profile was copied or restored, and two runs that
- * assign versions under one id would lose a write.
+ * clocks, for each run. A browser cannot tell that its profile was copied or restored. The copy and
+ * the original would then give the same version to two different writes, and one of those writes
+ * would be lost.
  */
 function mayReuseMintingId(options: CheckedPeerOptions): boolean {
   return options.durable || !isFullyReplicated(options)

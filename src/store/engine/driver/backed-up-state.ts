@@ -38,8 +38,8 @@ export async function restoreGraves(
 }
 
 /**
- * Waits until the reachable owners have the graves that are here, for `timeoutMs` at most. They get
- * the rest in the background.
+ * Waits until the reachable owners have confirmed the graves that this peer has restored, for
+ * `timeoutMs` at most. They get the rest in the background.
  */
 export async function gravesDelivered(
   { ringPeer, driver, clock, options }: MemberRun,
@@ -69,7 +69,10 @@ export async function unburied(
   )
 }
 
-/** Runs a task of the protocol as a call, so that the end of the run rejects it. */
+/**
+ * Runs a task of the protocol, and resolves to its result. The task runs as one of the peer's
+ * pending calls, so that the promise is rejected if the peer stops meanwhile.
+ */
 export async function runTask<Result>(
   { calls, driver, ringPeer }: MemberRun,
   task: Task<Result>,

@@ -168,8 +168,9 @@ export class CallQueue {
   /** Begins a call now or later, or refuses it when it times out. {@link leave} must follow. */
   join(entry: QueueEntry): void {
     const { bytes, timeoutMs, hasIdleTimeout = false } = entry.call
-    // While new calls keep coming, the oldest calls get only every second turn. So twice the
-    // waiting work begins before this call does.
+    // The queue alternates between its newest and its oldest call. So while new calls keep coming,
+    // each waiting call is matched by a newer one, and twice the waiting work begins before this
+    // call does.
     const workAhead = 2 * this.#waitingWork
     entry.isExcess = !hasIdleTimeout && this.#shedding.isExcess(entry.sinceMs, timeoutMs, workAhead)
     if (!entry.isExcess) this.#waitingWork += workOf(entry)

@@ -116,7 +116,8 @@ export class Calls {
   }
 
   /**
-   * Frees capacity for an operation. At the limit, it refuses the oldest queued call, here or in
+   * Makes room for one more operation, or throws `ERR_OVERLOADED`. At the limit, the oldest waiting
+   * call is refused in favour of the new one: a call of this queue, or else one that waits in
    * `others`.
    */
   mustHaveCapacity(others?: { refuseOldest(error: StoreError): boolean }): void {
@@ -152,6 +153,10 @@ export class Calls {
       : this.#attempt(subject, begin)
   }
 
+  /**
+   * Makes one attempt of a call. `onShed` is called if the queue refuses it long before its
+   * timeout, because of a lasting overload.
+   */
   #attempt(subject: CallSubject, begin: BeginCall, onShed?: () => void): Promise<CallOutcome> {
     const { signal, bytes, timeoutMs } = subject
     if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
@@ -164,9 +169,9 @@ export class Calls {
       this.#queue,
       subject,
       waitedMs => {
-        // The signal has aborted, and this call got the slot of another call with the same signal.
-        // Aborting it at once would free the slot for the next such call, and so recurse through
-        // the queue.
+        // The signal has aborted, but this call's listener has not run yet. The call has just got
+        // the slot of another call with the same signal. Aborting it here would free the slot for
+        // the next such call, and so recurse through the whole queue. So the abort is deferred.
         if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
         pending.hasBegun = true
         begin(

@@ -275,7 +275,10 @@ export class Connectivity {
     for (const listener of [...this.#listeners]) listener()
   }
 
-  /** True if there is still an address or a durable member whose dial has not failed. */
+  /**
+   * True if there is still an address to join by, or a durable member, whose dial has not failed.
+   * The network reports an *obstacle* for each target that it has failed to dial.
+   */
   hasUnfailedTarget(): boolean {
     const { network, ringPeer } = this.#dependencies
     const servers = ringPeer.view
@@ -322,8 +325,9 @@ export class Connectivity {
     const persistent = joinRefusalOf(options, peer, refusal)
     if (persistent === undefined) return false
     this.#refusal = persistent
-    // The user's rights have changed since her ticket was issued, so that ticket was ended. The
-    // `ticket` function can fetch another, so this refusal does not fail a start.
+    // The user's rights have changed since her ticket was issued, so an operator has ended that
+    // ticket (a *cutoff*). The `ticket` function can fetch another. So this refusal does not count
+    // towards `isRefusedByAll`, which would end a start's wait.
     const isRenewing =
       refusal.message === refusalMessages.cutOff && typeof options.ticket === 'function'
     if (!isRenewing) this.#refusing.add(peer)

@@ -35,8 +35,9 @@ interface Counting extends Routing {
 }
 
 /**
- * Like {@link countedOf}, but also applies the rules 2 and 4. Rule 2 does not apply to a server's
- * own calls, because a server was promised two disks for its writes.
+ * Like {@link countedOf}, but also applies the rules 2 and 4. A server is in *island mode* while it
+ * is cut off from the majority, and serves its clients from its own replica. Rule 2 applies only to
+ * the calls of devices. A program that writes on a server was promised two disks for its writes.
  */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
   for (const island of routing.islands.servers)

@@ -52,7 +52,10 @@ export interface DriverDependencies {
   report(event: ProtocolEvent): void
   /** Marks a batch that may use the space which a full storage keeps in reserve. */
   readonly withReserve: (batch: readonly StorageOperation[]) => readonly StorageOperation[]
-  /** Resolves when the replica may drop the copy. */
+  /**
+   * The replica is about to drop a copy. This gives the device's cache the chance to keep it, and
+   * resolves when the replica may go on.
+   */
   keep(drop: Drop): Promise<void>
   /** Reports an internal error. Must not throw. */
   threw(error: StoreError): void
@@ -92,7 +95,10 @@ export class Driver {
   #storageCalls = 0
   #stepping = false
   #isAfterStepsPending = false
-  /** True from the end of a write until the deadlines are checked. */
+  /**
+   * True from the end of a write to the storage until `#afterSteps` has run the work that the write
+   * has made due.
+   */
   #hasWritten = false
   #stopped = false
   #isBroken = false
@@ -397,9 +403,9 @@ export class Driver {
    * Runs once after a batch of steps: it calls the `onStepped` listeners, and keeps one timer for
    * the protocol's earliest deadline.
    *
-   * Work that a commit has made due, such as the next page of a change feed, runs at once. A
-   * platform timer would take a millisecond, and that page would miss the packet of the
-   * acknowledgement.
+   * Work that a commit has made due runs at once, without that timer. An example is the page of a
+   * change feed that tells of the committed write. A timer would take a millisecond, so that page
+   * could no longer go in one network packet with the write's acknowledgement.
    */
   async #afterSteps(): Promise<void> {
     this.#isAfterStepsPending = true

@@ -151,8 +151,9 @@ export class Expiry {
       }
       // The value is due by this peer's clock. `isAgreed` says that the other clocks confirm it.
       const isAgreed = due.atMs <= this.#agreedMs()
-      // The only server has no other clock to ask. If the value fell due before its start, its own
-      // clock may be wrong, so it looks again less often.
+      // The only server of a cluster has no other clock to ask. If the value fell due before this
+      // server's start, the server may have started with a wrong date. It has to wait for its clock
+      // to be trusted, so it looks again less often.
       const awaitsClockCheck =
         !isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone
       nextMs = this.#trustedNowMs() + (awaitsClockCheck ? expiryMs.sleepMax : expiryMs.retry)
@@ -216,10 +217,12 @@ export class Expiry {
   }
 
   /**
-   * True if the value may be deleted: its time is agreed, or is not after `#confirmedMs`. The only
-   * server of a cluster may have neither just after its start. It then also trusts its clock if no
-   * sibling was written more than `plausibleStepMs` before that start. A clock that is far ahead
-   * would make the siblings look older.
+   * True if the value may be deleted: its time is agreed, or is not after `#confirmedMs`.
+   *
+   * Just after its start, the only server of a cluster may have neither. The value's own age is
+   * then the evidence. If the server's date were a year ahead, the value would seem to have been
+   * written a year ago. So the clock is trusted if no sibling was written more than
+   * `plausibleStepMs` before the start.
    */
   #isCertainlyDue({ siblings }: StoredRecord, atMs: number): boolean {
     const isRecent = siblings.every(

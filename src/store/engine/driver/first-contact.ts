@@ -64,7 +64,8 @@ export async function firstCaughtUp(run: Dependencies): Promise<void> {
 function mayGetCopies(run: Dependencies): boolean {
   const { ringPeer, network, connectivity } = run
   const catchUp = ringPeer.member?.catchUp
-  // The first member to answer may be a newcomer too, who has nothing yet.
+  // The first member to answer may be a newcomer too, who has nothing yet. So the wait also goes on
+  // while a relay may still introduce further members.
   if (catchUp?.isUnderWay === true || network.mayBeIntroduced?.() === true) return true
   if (catchUp?.hasCompleted === true) return false
   if (!ringPeer.membership.knowsMembers)

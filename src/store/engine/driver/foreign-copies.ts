@@ -59,10 +59,11 @@ export async function mergeAll(
 }
 
 /**
- * Restores a record that the owners lack from this peer's cache. It is stored in the replica, and
- * handed off to the owners, unless their graves show that it was deleted. Resolves to the copy,
- * with the tombstones of those graves. If there is no space for the replica, the next read tries
- * again.
+ * Gives the owners a record that they lack, and that this peer still has in its cache. The owners'
+ * graves are merged into the cached record first, since the owners may lack it because it was
+ * deleted. Unless those graves delete it, the record is stored in this peer's replica, and handed
+ * off to the owners. Resolves to the merged record. If the replica has no space for it, the next
+ * read tries again.
  */
 export async function restoreCopy(
   { calls, driver, ringPeer: { member } }: Pick<Run, 'calls' | 'driver' | 'ringPeer'>,

@@ -44,8 +44,9 @@ export function handlers(
     connectivity,
     tickets
   } = run
-  // A greeting stays after its connection has opened: two handshakes may end before either
-  // connection is reported, and both need it.
+  // This map has the greeting of each admitted peer, for `connected`. A greeting stays after its
+  // connection has opened: two handshakes with one peer may end before either connection is
+  // reported, and both need it.
   const greetings = new RecentMap<PeerId, Greeting>(greetedPeersMax)
   /** The peers that have let this run in. */
   const admittedBy = new RecentMap<PeerId | undefined, true>(greetedPeersMax)
@@ -57,8 +58,9 @@ export function handlers(
   const reportedConnections = new Set<PeerId>()
   const admit = (peer: PeerId, hello: Uint8Array, isForwarded: boolean): Admission => {
     refusalReasons.take(peer)
-    // A client's clock may be far behind, so the time 0 turns off the time checks of
-    // `validateHello`. Its gate still checks the expiry.
+    // A client's clock may be far behind, so that valid hellos would seem to come from the future.
+    // The time 0 turns off the time checks of `validateHello`. The gate, below, still checks
+    // whether the other peer's ticket has expired.
     const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
     const validated = validateHello(
       configuration,
@@ -116,7 +118,9 @@ export function handlers(
     if (member === undefined)
       throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
     const greeting = dialler !== undefined && member.durable ? greetings.get(dialler) : undefined
-    // A gateway has told its client the members, but may not know of a restore.
+    // A server tells a peer that dials it about the members, and about a restore. A forwarded hello
+    // leaves the members out, because the client's gateway has sent them already. It still tells of
+    // a restore, which the gateway may not know of.
     const members =
       greeting === undefined || isForwarded ? [] : membersFor(greeting, ringPeer.membership.shared)
     return seal.close(
@@ -173,9 +177,10 @@ export function handlers(
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
       if (refusal.by === 'other') refusedByOther(peer, refusal)
-      // A *guest* has dialled this peer, and its refusal is usually its own problem. But if it is a
-      // member, and this peer has no other connection, the cluster has rotated its secret: this
-      // peer is the one locked out.
+      // A *guest* is a peer that has dialled this one. A refused guest usually has a problem of its
+      // own, such as a wrong secret. But if the guest is a known member, and this peer has no other
+      // connection, the cluster has probably replaced its secret. This peer is then the one that is
+      // locked out, and reports that.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
       const mayBeLockedOut = !refusal.isGuest || (isMember && !connectivity.isConnected)
       if (mayBeLockedOut && connectivity.refused(peer, refusal)) return

@@ -83,7 +83,9 @@ export class OverloadRetries {
     const lastAttemptMs = Math.min(lastAttempt.share * subject.timeoutMs, lastAttempt.msMax)
     let endsAtMs = clock.monotonicMs() + subject.timeoutMs
     const beginAndExtendDeadline: BeginCall = (call, failed, leftMs) => {
-      // On a device, the first wait in the queue does not count (`hasIdleTimeout`).
+      // On a device, the time that the first attempt has waited in the queue may not count against
+      // the timeout (`hasIdleTimeout` in `calls.ts`). So the deadline moves to what the queue says
+      // is left.
       endsAtMs = Math.max(endsAtMs, clock.monotonicMs() + leftMs)
       begin(call, failed, leftMs)
     }

@@ -179,9 +179,9 @@ export class Protocol {
   }
 
   /**
-   * The latest cluster time that this peer has heard. A peer that is back from a long absence sets
-   * its own cluster time only when it has rejoined. But the ages of what it remembers must include
-   * the absence at once, so the time that others have reported counts here too.
+   * The latest cluster time that this peer has heard. Say that this peer is back after a month. It
+   * sets its own cluster time only when it has rejoined. Until then, what it remembers would look a
+   * month younger than it is. So the time that others have reported counts here too.
    */
   get clusterMs(): number {
     return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.reportedMs ?? 0)
@@ -229,7 +229,8 @@ export class Protocol {
    * partition. At a full replica, it is true during the first download.
    */
   isOrphaned(list: Uint8Array): boolean {
-    // A full replica asks no other owner, and what it has told itself earlier may be outdated.
+    // A full replica answers its own reads, so no other owner reports to it. What it has recorded
+    // from its own earlier answers may be outdated, so only the state of its first download counts.
     if (this.isPartlySynced || this.isFullReplica) return this.isPartlySynced
     const { orphans } = this.#peer
     return orphans.size > 0 && orphans.has(partitionOfList(this.#peer.ring(), listPrefix(list)))
@@ -249,7 +250,11 @@ export class Protocol {
     return reliedOnAmong(this.#peer, this.owners(key))
   }
 
-  /** The connected servers that can keep the order of puts of this key, the nearest first. */
+  /**
+   * The connected servers that can coordinate puts of this key in the order in which they are sent.
+   * Those with a direct connection come before those behind a gateway. Servers that this peer
+   * avoids for being slow are left out, unless there are no others.
+   */
   orderingCoordinators(key: Uint8Array): readonly PeerId[] {
     const peer = this.#peer
     const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
@@ -271,7 +276,10 @@ export class Protocol {
     return this.#peer.member?.hints.holds(key) === true
   }
 
-  /** True for a key whose copy is in this peer's replica, or is about to be. */
+  /**
+   * True if this peer's replica has the key's copy, or is about to, so that no cached copy is
+   * needed. That takes an owner of both rings that is up, and has received the whole partition.
+   */
   holds(key: Uint8Array): boolean {
     const peer = this.#peer.member
     if (peer === undefined) return false

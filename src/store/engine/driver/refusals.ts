@@ -27,8 +27,10 @@ export function joinRefusalOf(
 }
 
 /**
- * An outdated peer cannot know what to advise, so its own words are not shown. It reads this peer's
- * ticket before it compares the wire versions, and so may fail at a field of that ticket instead.
+ * True if the other peer runs a release that is too old for this one. Such a peer cannot know what
+ * to advise, so its own message is not shown. It does not always name the version as the reason: it
+ * reads this peer's ticket before it compares the wire versions, and so may first fail at a field
+ * of that ticket that it does not know.
  */
 function isByOutdatedPeer(refusal: Refusal): boolean {
   const hasMetUnknownField = /field \d+ is unknown/.test(refusal.message)

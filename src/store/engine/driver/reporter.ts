@@ -77,7 +77,8 @@ export function reporter(
   let hasLeft = false
   const memberChanged = (peer: PeerId): void => {
     const status = ringPeer.view.get(peer)?.status
-    // This peer's own departure is reported only at the protocol's event `left`.
+    // This peer's own status turns to `left` before the others have heard of that. `member:left`
+    // ends the call `leave()`, so for this peer it is emitted only at the protocol's event `left`.
     const isPremature = peer === ringPeer.self && status === 'left' && !hasLeft
     if (status === undefined || statuses.get(peer) === status || isPremature) return
     statuses.set(peer, status)

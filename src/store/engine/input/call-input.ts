@@ -19,8 +19,9 @@ interface Abortable {
 }
 
 /**
- * How long a request may wait for the lock of its key: only as long as an explicit `timeoutMs`
- * says.
+ * Returns a request's signal, and how long it may wait for its turn, as behind the lock of its key.
+ * That wait has a limit only if the caller has passed `timeoutMs` herself. `named` lists the
+ * options that she has passed.
  */
 export function waitOf({
   signal,

@@ -373,7 +373,10 @@ export interface CheckedRequestOptions {
   readonly retryOnOverload?: boolean | undefined
   readonly sloppy: boolean
   readonly force: boolean
-  /** True for a delete of an up-to-date value that the calling tab shows. It waits for no owner. */
+  /**
+   * True for a delete of a value that the calling tab shows, and knows to be current. Such a delete
+   * needs no read, and so waits for no owner.
+   */
   readonly isMade?: boolean
   /**
    * True if the servers must validate this write apart from the unsent writes before it, so that
@@ -515,7 +518,9 @@ function boundsIn(reader: OptionReader): Pick<CheckedRange, 'from' | 'to'> {
 }
 
 /**
- * True for a strict quorum (`sloppy: false`), or an explicit one above 1. Any other is best effort.
+ * True if the request must fail when it cannot reach its quorum. That is so for a strict quorum
+ * (`sloppy: false`), and for an `r` or `w` above 1 that the caller has passed. Any other quorum is
+ * best effort.
  */
 export function mustBeMet(request: CheckedRequestOptions, quorum: 'r' | 'w'): boolean {
   return (request.named.includes(quorum) && request[quorum] > 1) || !request.sloppy

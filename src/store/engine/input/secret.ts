@@ -51,8 +51,8 @@ export function meantSecret(text: string): string {
  * answer does not quote it.
  */
 export function secretRefusal(given: unknown): string | undefined {
-  // A new secret would be the wrong advice: this is most likely the whole of a file with comments,
-  // or with an old secret.
+  // A text of several lines is most likely the whole of a file, with comments or with an old secret
+  // beside the new one. So it gets advice of its own, and is not told to make a new secret.
   if (typeof given === 'string' && /[\r\n]/.test(given.trim()))
     return (
       'the secret has more than one line. ' +
@@ -103,6 +103,8 @@ function bitsOf(secret: string): number {
   const alphabetSize = characterClasses
     .filter(({ pattern }) => pattern.test(secret))
     .reduce((sum, { size }) => sum + size, 0)
+  // A character is predictable if it continues a run, such as `abc`, `111` or `qwe`, or if it ends
+  // three characters that the secret has had before.
   const isStep = (place: number): boolean =>
     Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
   let unpredictable = 0

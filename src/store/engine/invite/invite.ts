@@ -4,13 +4,16 @@
  *
  * - `replaces=HASH-HASH-CHECKSUM` names the earlier links that this one replaces.
  * - `first=CLUSTER-CHECKSUM` is the cluster of the group's first link. `encrypted` values are bound
- *   to that name, and no storage is opened by it.
+ *   to that name, so a later link needs it to decrypt them. No storage is opened by that name.
  * - `roster=OWNER-CHECKSUM` names the owner of a group with people (`groups/people`).
  *
- * The link does not name its cluster. If it did, Eve could send Ada a link with the name of Ada's
- * group and Eve's secret, and Ada's page would open that group's storage and replicate it to Eve.
- * Without the checksum, a link with one wrong letter would lead into an empty group, which looks
- * like a group whose members are away.
+ * The link does not name its cluster, whose name is derived from the secret instead. Otherwise Eve
+ * could send Ada a link with the name of Ada's group and Eve's secret, and Ada's page would open
+ * that group's storage and replicate it to Eve. Without the checksum, a link with one wrong letter
+ * would lead into an empty group, which looks like a group whose members are away.
+ *
+ * Links arrive by mail and chat, which wrap them, repeat them and add text to them. Much of the
+ * reading undoes that (`link-fields.ts`).
  */
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

@@ -36,8 +36,9 @@ export function readNamedInvite(link: string | URL): NamedInvite | undefined {
   if (join.length === 0)
     throw inviteError('is cut short: it has no address to join by. Ask for the whole link.')
   for (const address of join) checkAddress(address)
-  // The links of `inviteLink` end in an address. A cluster or a secret may really end in a dot, so
-  // there nothing is taken off.
+  // Punctuation at the very end of a link may come from the sentence around it. After an address,
+  // where the links of `inviteLink` end, it was taken off above. But the name of a cluster, or a
+  // secret, may really end in a dot. Nothing tells the two cases apart, so such a link is refused.
   const [, last] =
     /(?:^|&)(cluster|secret)=[^&]*(?:[.,;:!?)\]>"'\s]|%(?:20|22|3E))$/.exec(fragment) ?? []
   if (last !== undefined)

@@ -15,6 +15,15 @@
  *
  * An edit is *final* once the value that it will write is known. A *name* is an item's key within
  * its mirror, as a string, and is empty in the mirror of a single key.
+ *
+ * An edit (`PendingEdit`) goes through these steps:
+ *
+ * 1. `PendingEdits.during` puts it into the queue of its key, and the *readers* of each mirror,
+ *    which are its watches and live values, are told.
+ * 2. It gets its result, at once or after a read of the *owners*, the peers that store the key. It
+ *    is sent to the *running peer*, which may be in another tab.
+ * 3. It *arrives* in a mirror when that mirror gets the write, and is then no longer shown on top.
+ * 4. It leaves the queue when its call has ended.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -42,18 +51,22 @@ export interface ShownEntry {
   /** False if the entry is not known, or the result of an earlier edit of it is not final yet. */
   readonly isKnown: boolean
   /**
-   * True if the entry is current, or the device knows that it is offline. Otherwise a newer value
-   * may be about to arrive from the owners.
+   * True if an edit may build on this entry without waiting: the entry is current, or the device
+   * knows that it is offline. Otherwise a newer value may be about to arrive from the owners.
    */
   readonly isEditable: boolean
   /**
-   * True if the entry has a value, or has a live value of its own. A list that merely lacks it may
-   * not have got it yet.
+   * True if the user sees the state of this very entry: it has a value, or a live value watches
+   * exactly this key. An entry that a list merely lacks does not count, because the list may not
+   * have received it yet.
    */
   readonly isOnScreen: boolean
   /** True if the entry is not current: it is what this device had, and the owners may have more. */
   readonly isKept: boolean
-  /** Picks this device's siblings that server-rendered rows show to be outdated. */
+  /**
+   * Only for a page with rows that a server has rendered (`rendered-subject.ts`). Tells whether a
+   * sibling of this device's copy is from before the server's read, and so may be outdated.
+   */
   readonly isStale: ((sibling: SiblingInfo) => boolean) | undefined
 }
 
@@ -76,7 +89,10 @@ export class PendingEdit {
     | undefined
   /** The edit that this one builds on. It is cleared once this one goes to the running peer. */
   previous: PendingEdit | undefined
-  /** True for an update of a value that may be stale, and for the edits that build on it. */
+  /**
+   * True for an update that did not wait for the owners, and so was made to a value that may be
+   * stale. It is also true for the edits that build on such an update.
+   */
   isEarly = false
   /**
    * True if an `isEarly` update has run again on a newer value. The edits that build on its first
@@ -130,12 +146,15 @@ export class PendingEdits {
       .filter(([mirror]) => showsEdits(mirror))
       .map(([mirror, name]) => {
         const entry = shownIn(mirror, name, overlayOf(mirror, queue))
+        // An earlier edit that is neither final nor in this mirror may still change the entry, so
+        // the entry does not count as known.
         const isSettled = queue.every(({ isFinal, arrivedIn }) => isFinal || arrivedIn.has(mirror))
         return isSettled ? entry : { ...entry, isKnown: false }
       })
-    // Choose the best answer. The weights order the criteria: known, then editable, then on screen,
-    // then without a pending edit. The last matters because a mirror that has the edit may also
-    // have what others wrote since. Among equals, the first one wins.
+    // Several mirrors may show the key, as a list and a detail view do, so the best answer is
+    // chosen. The weights order the criteria: known, then editable, then on screen, then without a
+    // pending edit. The last matters because a mirror that has received the edit may also have what
+    // others wrote since. Among equals, the first one wins.
     const rank = ({ isKnown, isEditable, isOnScreen, edit }: ShownEntry): number =>
       Number(isKnown) * 8 +
       Number(isEditable) * 4 +
@@ -145,9 +164,13 @@ export class PendingEdits {
   }
 
   /**
-   * Finishes the puts of a key that are shown and still wait for the owners: it makes them final,
-   * so that an update can build on them. They stay as they are if the update has to wait for
-   * something else anyway.
+   * Makes the key's waiting puts final, so that an update can build on them. Say that Ada puts a
+   * value, which is shown at once, while the put still waits for the owners to learn what it
+   * replaces. She then updates that value. The update needs a final result to build on, and would
+   * otherwise have to wait too.
+   *
+   * Nothing is done if one of the unfinished edits is not such a put, because the update has to
+   * wait for that edit anyway.
    */
   finalizeWaitingPuts(key: Uint8Array): void {
     const queue = this.#queues.get(toMapKey(key)) ?? []
@@ -300,10 +323,15 @@ export class PendingEdits {
   }
 }
 
+/** True while it is not known what the edit writes: it is not final, and no mirror has got it. */
 function isUnfinished({ isFinal, arrivedIn }: PendingEdit): boolean {
   return !isFinal && arrivedIn.size === 0
 }
 
+/**
+ * What one mirror shows of an entry, with `edit` on top. `state` describes the mirror's whole
+ * range, and `subject.first` has the rows that a server has rendered, if there are any.
+ */
 function shownIn(mirror: Mirror, name: string, edit: PendingEdit | undefined): ShownEntry {
   const { state, items, subject } = mirror
   const siblings = (edit?.item ?? items.get(name))?.siblings

@@ -25,7 +25,10 @@ export interface MirrorReader {
   readonly showsEdits: boolean
   /** True while the reader has paused in decoding a large change, to let the page draw. */
   readonly isBusy: boolean
-  /** Marks an item as changed. More items may follow before `refresh` is called. */
+  /**
+   * Marks an item as changed. An item's `name` is its id within the list, as a string. More items
+   * may follow before `refresh` is called.
+   */
   touch(name: string): void
   refresh(): void
   /** This tab's edits of an item have changed, which is to be shown at once. */

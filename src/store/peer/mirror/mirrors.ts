@@ -33,7 +33,9 @@ export interface LiveListener<Row, Fault> {
 export class Mirrors {
   readonly edits = new PendingEdits(key => this.#mirrorsOf(key))
   readonly #engineLink: EngineLink
-  /** By the prefix of their subjects. */
+  /**
+   * The mirrors, by the key prefix of their subjects: that of a list, or the whole of a single key.
+   */
   readonly #mirrors = new Map<string, readonly Mirror[]>()
   readonly #subjectsOfRendered = new WeakMap<Rendered, Subject>()
   /** By list, when a live value has last shown a change, by the servers' clock. */
@@ -43,14 +45,16 @@ export class Mirrors {
     this.#engineLink = engineLink
   }
 
-  /** A live value of this list has shown a change. */
+  /** Call when a live value of this list has shown a change. `addRendered` uses the time. */
   recordChange(list: string): void {
     this.#changedAtMs.set(list, this.#engineLink.clock.wallMs() - this.#engineLink.clockLeadMs)
   }
 
   /**
-   * A live value is about to begin with these server-rendered rows. They are marked as outdated if
-   * this tab has shown a change of the list since the server read them.
+   * Call before a live value begins with `rendered`: rows that a server has read and rendered into
+   * the page. They are marked as outdated if this tab has shown a change of the list since the
+   * server read them. Say that a router fetches the rows ahead of Ada's click, and she renames a
+   * task meanwhile. Showing those rows would bring the old name back.
    */
   addRendered(rendered: Rendered): void {
     const isOlder = rendered.readAt < (this.#changedAtMs.get(rendered.list) ?? 0)
@@ -143,6 +147,9 @@ export class Mirrors {
     // other readers have begun may not have it yet, or may have a smaller limit. So it catches up
     // first.
     if (isShared) catchUp()
+    // The first result must be real data, and not just the first pages of a download
+    // (`isFirstLoad`). A shared mirror must also have loaded enough items for this watch's limit
+    // (`isGrowing`).
     const hasFirstState = (): boolean =>
       projection.snapshot().isKnown &&
       !projection.isFirstLoad &&
@@ -154,7 +161,9 @@ export class Mirrors {
         if (isReady() && projection.snapshot() !== shown) {
           shown = projection.snapshot()
           yield resultOf(shown)
-          // A slow reader gets the latest state, and not one that is about to be replaced.
+          // If the state has changed while the reader was busy with that result, more changes may
+          // be on their way. The mirror catches up first, so that a slow reader gets the latest
+          // state, and not one that is about to be replaced.
           if (!aborted.aborted && projection.snapshot() !== shown) catchUp()
         } else await new Promise<void>(resolve => (wake = resolve))
       }
@@ -201,8 +210,9 @@ export class Mirrors {
   }
 
   /**
-   * The mirrors in whose range a key lies, each with the name that it has there. Those of its list
-   * come first: they hear of a change first.
+   * The mirrors in whose range a key lies, each with the key's *name* in that mirror, which is the
+   * key without the mirror's prefix. The mirrors of the key's list come before those of the single
+   * key, because they hear of a change first.
    */
   #mirrorsOf(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []

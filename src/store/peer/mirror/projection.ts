@@ -58,7 +58,8 @@ export class Projection<Row, Fault> implements MirrorReader {
   /** Items that have changed since they were decoded. */
   readonly #dirty = new Set<string>()
   /**
-   * The projection is to have rows up to `#endCursor`, and has decoded them up to `#decodedCursor`.
+   * The rows of this projection end at `#endCursor`, which follows from its limit. Decoding may
+   * take several time slices, and `#decodedCursor` says how far it has got.
    */
   #endCursor: string
   #decodedCursor: string
@@ -134,7 +135,7 @@ export class Projection<Row, Fault> implements MirrorReader {
     return !(state.isWhole && hasEnough)
   }
 
-  /** See {@link RangeState.isFirstLoad}. */
+  /** True while the mirror has only the first pages of the list's first download. */
   get isFirstLoad(): boolean {
     return this.#state?.isFirstLoad === true
   }
@@ -189,6 +190,10 @@ export class Projection<Row, Fault> implements MirrorReader {
     this.#dependencies.mirror.remove(this)
   }
 
+  /**
+   * Moves the end of this projection to where its limit now ends in the mirror, and drops the rows
+   * beyond that. The pending edits are decoded again, because one may have come into the range.
+   */
   #moveEndCursor(): void {
     const { mirror, edits } = this.#dependencies
     const endCursor = mirror.endCursor(this.limit)

@@ -1,17 +1,24 @@
 /**
  * Hydration: a watched range or key (a *subject*) that begins with the rows that a server has
- * rendered into the page. The rows are never stored, and go through three phases:
+ * rendered into the page. `mirrors.ts` uses it for a live value that is given such rows. There are
+ * then two sources, the rendered rows and this device's stored copy, and either may be the older
+ * one. Ben may have renamed a task since Ada's last visit, which only the rendered rows show. And
+ * Ada may have deleted a task offline, which only her copy shows.
+ *
+ * The rendered rows are never stored, and go through three phases:
  *
  * 1. They are shown *alone*, until this device's copy has been read.
- * 2. They are merged with that copy, write by write, because either may be the older one.
+ * 2. They are merged with that copy, write by write.
  * 3. They *give way*, usually when the owners have answered. The watch then goes on as any other.
  *
- * The *span* is the range of names that the server has read. `app/rendered/README.md` has the
- * cases.
+ * `Hydration` does that by rewriting the stream from the running peer to the tab's in-memory copy,
+ * the *mirror*. The stream consists of *patches* of changed and removed items. The last patch of a
+ * series has a `view`, which is the state of the whole range. The view's `mark` is a barrier
+ * number, which rises when the view has caught up with this tab's writes.
  *
- * A watch sends *patches* of changed and removed items. An item's *name* is its id as a map key.
- * The last patch of a series has a `view`, the state of the range. Its `mark` is a barrier number,
- * which rises when the view has caught up with this tab's writes.
+ * An item's *name* is its id as a string. The *span* is the range of names that the server has
+ * read. A `RenderedWrite` is a sibling as a tuple: its dot, request id, time, expiry and bytes.
+ * `app/rendered/README.md` has the cases.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -55,7 +62,10 @@ export function isShownAlone(rendered: Rendered): boolean {
   return !mergedRows.has(rendered) && !outdatedRows.has(rendered)
 }
 
-/** The writes among these that the running peer may not have. An edit must supersede them too. */
+/**
+ * Returns those of the `siblings` that come from rendered rows. The running peer may never have
+ * received these writes. An edit of them must name them, or it would not supersede them.
+ */
 export function renderedAmong(siblings: readonly SiblingInfo[]): readonly SupersededWrite[] {
   return siblings
     .filter(sibling => renderedSiblings.has(sibling))
@@ -100,7 +110,8 @@ class Hydration implements FirstRows {
   readonly #deviceItems = new Map<string, ReceivedItem>()
   /**
    * The request ids of this device's writes that were shown while they were unsent. Such a write
-   * never counts as stale, even if its time is before the server's read.
+   * never counts as stale, even if its time is before the server's read: the rendered rows may lack
+   * it only because the server did not have it yet.
    */
   readonly #unsentRequests = new Set<string>()
   /** True once the rendered rows have given way. The patches then pass through unchanged. */
@@ -171,7 +182,10 @@ class Hydration implements FirstRows {
           continue
         }
         const givesWay = await this.#givesWayTo(view, signal)
-        // A delete of an entry that the device never had changes no item, but moves the mark.
+        // Usually only the changed names are merged again. All names are merged if the rows give
+        // way, if the owners have answered, or if the mark has moved. The mark matters when Ada
+        // deletes a rendered entry that her device never had: that changes no item of the device's
+        // copy, so no patch names the entry.
         const mergesAll = givesWay || view.from === 'owners' || view.mark !== mark
         if (mergesAll) for (const name of this.#names) touched.add(name)
         mark = view.mark
@@ -202,8 +216,9 @@ class Hydration implements FirstRows {
   }
 
   /**
-   * True if the rendered rows are no longer needed. Either an owner that does not lag has answered,
-   * or the rows are old and the device is offline with a whole copy.
+   * True if the rendered rows are no longer needed. That is so if an owner that does not lag has
+   * answered. It is also so if the rows are from a cached page, and the device has the whole range
+   * and knows that it is offline, which is what `isEditable` means without an answer of the owners.
    */
   async #givesWayTo(view: RangeState, signal: AbortSignal): Promise<boolean> {
     return view.from === 'owners'
@@ -212,9 +227,11 @@ class Hydration implements FirstRows {
   }
 
   /**
-   * True if the one owner that has sent the list lags. If its items differ from the rendered rows,
-   * it either lags or has a newer change. A quorum read of those items can tell. That read's answer
-   * also reaches the watch, which then sends another patch.
+   * True if the owner that has sent the list lags behind the rendered rows. A list comes from only
+   * one owner. Where its items differ from the merged rows, that owner has either missed a write,
+   * or has a newer one. A quorum read of those items tells which: the owner lags if the read
+   * differs from its items too. That read's answer also reaches the watch, which then sends another
+   * patch.
    */
   async #isOwnerBehind({ next }: RangeState, signal: AbortSignal): Promise<boolean> {
     const names = this.#names.filter(
@@ -288,8 +305,11 @@ class Hydration implements FirstRows {
     const onDevice = record ? siblingInfos(record, { ofReplica: () => undefined }) : item?.siblings
     for (const { dot, requestId } of onDevice ?? [])
       if (isProvisional(parseDot(dot))) this.#unsentRequests.add(requestId)
+    // These are the rendered writes that the device has never heard of. One that its record covers
+    // is shown only if the device still has it as a sibling.
     const unseen = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
-    // A sibling counts as later if the device has seen all rendered writes, and the sibling is
+    // A sibling of the device survives if it is rendered too, if it is not stale, or if it is
+    // *later*. It counts as later if the device has seen all rendered writes, and the sibling is
     // newer than one of them. An edit of the rendered rows is such a sibling.
     const isLater = ({ hybridTime }: SiblingInfo): boolean =>
       unseen.length === 0 && writes.some(([, , time]) => hybridTime > time)

@@ -20,15 +20,24 @@ import { backwards, forwards, type Order } from '../../engine/runtime/sorted-row
 import { mapped } from '../../engine/runtime/iterators.ts'
 import type { RangeState } from '../../sync/watch/patches.ts'
 
-/** Rows that a mirror has before the running peer has sent any (`rendered-subject.ts`). */
+/**
+ * Rows that a server has rendered into the page. A mirror shows them before the running peer has
+ * sent any, and they are later merged with this device's stored copy (`rendered-subject.ts`).
+ */
 export interface FirstRows {
-  /** False once they were merged with the device's copy. No mirror begins with them after that. */
+  /**
+   * True while these rows may be shown by themselves. That ends once they were merged with the
+   * device's copy, and no new mirror begins with them after that.
+   */
   readonly isAlone: boolean
   readonly items: readonly ReceivedItem[]
   readonly state: RangeState
   /** True if an edit may be made to what is shown of an item, though that is not current. */
   isEditable(name: string): boolean
-  /** Picks the writes of the device's copy that these rows hide; `undefined` if they hide none. */
+  /**
+   * Returns a test for those siblings of the device's copy that are older than these rows, and so
+   * may be outdated. Returns `undefined` if these rows say nothing about the item.
+   */
   staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined
 }
 

@@ -1,6 +1,7 @@
 /**
- * A fast path for an import into a lone server: if all its keys are new, none has to be read before
- * its write.
+ * A fast path for an import into a *lone* server, which has the only replica of every key. An
+ * import usually reads each key before it writes it. If the server's own storage has none of the
+ * keys, no other peer can have them either, and those reads are skipped.
  */
 import { rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../api/peer.ts'

@@ -1,7 +1,8 @@
 /**
- * Invalidates all access tokens (*tickets*) that were issued before a restore from a backup. Ben's
- * ticket may grant a team that he joined after the backup, or may have been invalidated since. The
- * restored server knows of neither.
+ * Invalidates all access tokens (*tickets*) that were issued before a restore from a backup. Such a
+ * ticket may grant what the restored data does not. Say that Ben joined a team after the backup was
+ * made: his ticket grants that team, although he is no longer in it. Or say that his ticket was
+ * invalidated after the backup: the restored server has forgotten that, and would accept it again.
  */
 import { lastRestore } from '../../support/restore-mark.ts'
 import type { Peer } from '../../api/peer.ts'

@@ -44,8 +44,9 @@ export async function inspect(
     ...question
   })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    // The RPC has its own timeout, which never fires if this peer stops meanwhile. So there is a
-    // longer one around it, which gives `undefined`. A text is the reason why the RPC has failed.
+    // The RPC has its own timeout, but that timer never fires if this peer stops meanwhile. So
+    // there is a longer timeout around it, which gives `undefined`. If the RPC fails, `reply` is a
+    // string with the reason, such as `'silent'` for a member that has not answered.
     const reply = await unlessAborted<MessageOf<'inspected'> | string>(
       dependencies,
       4 * workMs,

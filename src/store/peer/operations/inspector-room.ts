@@ -1,11 +1,15 @@
 /**
- * A side channel between the debugging inspectors of several peers (`peer-inspector.ts`). They show
- * which member coordinated a write, and who has hints for a key. The protocol sends neither the
- * hints nor the *minting ids*, the random ids that stand for a member in vector clocks
- * (`minting-id.ts`).
+ * A side channel between the debugging inspectors of several peers (`peer-inspector.ts`). An
+ * inspector shows which member coordinated a write, and which members have hints for a key. The
+ * protocol tells it neither. A member's hints stay with that member. And a vector clock names a
+ * coordinator only by a random *minting id* (`minting-id.ts`), not by its peer id.
  *
- * So each inspector publishes both as its state in a presence room, whose participants are called
- * *visitors*. A new protocol message would add to the bundle of every page.
+ * So each inspector publishes a `Report` with its own minting ids and hints, and reads those of the
+ * others. A new protocol message for that would add to the bundle of every page. So the report is
+ * the inspector's state in a presence room, whose participants are called *visitors*.
+ *
+ * A report is too small for all hints. So an inspector names the one key that it is looking at, and
+ * the others report their hints for that key.
  */
 import { fromBase64Url, toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

@@ -79,8 +79,9 @@ class IslandLease {
   #savedMs = -Infinity
   #isSaving = false
   /**
-   * True if the last write of the age has succeeded. The lease is invalid otherwise, because each
-   * restart would begin with the same remainder of it.
+   * True if the last write of the age to the disk has succeeded. The lease is invalid otherwise.
+   * The stored age would no longer grow, so each restart would begin with the same remainder of the
+   * lease, and a server that keeps restarting could stay an island for ever.
    */
   #isStored = false
   /** True if the cluster has more members than replicas, so that this server lacks some keys. */
@@ -104,12 +105,19 @@ class IslandLease {
     return this.#isStored ? 'age' : 'disk'
   }
 
-  /** A server that is alone, or lacks some partitions, would wait for a lease in vain. */
+  /**
+   * True while a start should wait for a first lease. A server that is alone, or lacks some
+   * partitions, would wait in vain.
+   */
   get isWorthWaitingFor(): boolean {
     const canRenew = !this.#isPartial && otherMembers(runOf(this.#peer).ringPeer).length > 0
     return canRenew && !this.isValid && this.state.snapshot() === 'connected'
   }
 
+  /**
+   * Checks whether this server reaches a majority, enters the mode that follows from that, and
+   * schedules the next check.
+   */
   keepChecking(): void {
     if (this.#peer.stopped().snapshot() !== undefined) return
     const { clock, ringPeer, options } = runOf(this.#peer)
@@ -145,8 +153,9 @@ class IslandLease {
   }
 
   /**
-   * Begins the catch-ups that are due, and renews the lease by those that have ended. `needed` of
-   * the `reached` members make a majority with this one.
+   * Begins the catch-ups that are due, and renews the lease by those that have ended. In a
+   * *catch-up*, another member sends this server all copies that it lacks. `needed` of the
+   * `reached` members make a majority with this server.
    */
   #renew(reached: readonly PeerId[], needed: number): void {
     const { ringPeer, driver, clock } = runOf(this.#peer)
@@ -160,7 +169,9 @@ class IslandLease {
     const newer = reached
       .map(other => catchUp.completeAtMs(other))
       .filter(atMs => atMs > this.#caughtUpMs)
-    // The replica has a majority's writes up to the oldest of the `needed` latest catch-ups.
+    // The replica has a majority's writes up to the oldest of the `needed` latest catch-ups. With
+    // five servers, for example, two others are needed. If their catch-ups are 10 and 30 seconds
+    // old, the replica's age is 30 seconds.
     const caughtUpMs = newer.sort((a, b) => b - a)[needed - 1]
     if (caughtUpMs === undefined) return
     this.#caughtUpMs = caughtUpMs

@@ -1,6 +1,7 @@
 /**
- * A peer's metrics and health. No label has a key or a peer id, so the number of series is bounded
- * and nothing private is shown.
+ * A server's metrics, as Prometheus text, and its health, for a supervisor or a load balancer. No
+ * metric has a label with a key or a peer id, so the number of series is bounded and nothing
+ * private is shown.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -38,7 +39,8 @@ const GAUGES = /^(moves|background)\./
 export interface Health {
   readonly state: PeerStatus['state']
   /**
-   * The peer runs on its storage. Other peers do not matter, so a network split restarts nobody.
+   * True while the peer runs, and its storage works. Other peers do not matter here. A supervisor
+   * restarts an unhealthy peer, and would otherwise restart all servers during a network split.
    */
   readonly healthy: boolean
   /** It has joined, serves its copies, and is not cut off from all other servers. */
@@ -49,8 +51,8 @@ export class Monitor {
   readonly requests: RequestTimes
   readonly #peer: Peer
   /**
-   * The count of ended writes, and since when checks have found it unchanged while writes were
-   * waiting.
+   * For `#isStalled`: how many writes to the disk had ended at the last check, and since when that
+   * number has stood still while further writes were waiting.
    */
   #waiting: { readonly ended: number; readonly sinceMs: number } | undefined
 

@@ -14,8 +14,8 @@ import { runOf } from '../service/direct-link.ts'
 
 const batchPartitions = 32
 /**
- * Two owners are given up after so many replies in a row without progress, or so many in all for
- * one batch.
+ * The repair of one pair of owners is given up after `stalled` replies in a row without progress,
+ * or after `all` replies for one batch.
  */
 const repliesMax = { stalled: 12, all: 10_000 } as const
 

@@ -2,9 +2,10 @@
  * Turns stored bytes into something that a person can read, for tools that do not know an
  * application's collections.
  *
- * The state of a data type describes itself (`dot-store.ts`), so it can be merged and read without
- * its type. What only the type knows is missing: the fallback of a register, and a counter, set or
- * map that holds nothing. An `upgrade` does not run.
+ * The stored state of a data type (a CRDT) is a tree that describes itself (`dot-store.ts`), so it
+ * can be merged and read without its type. Only what the type alone knows is missing: the default
+ * value of a register that was never set, and a counter, set or map that holds nothing. The
+ * collection's `upgrade` function does not run either.
  */
 import type { Conflicts } from '../../api/conflicts.ts'
 import type { DataType, DotNode } from '../../api/data-types.ts'
@@ -99,9 +100,11 @@ function plainValue(bytes: Uint8Array): ReadableValue {
 }
 
 /**
- * Reads a node without its type. The first character of its children's names tells the type: `.` a
- * record, `/` a map, `+` a set, and `#` a counter. A field whose type has changed has two kinds of
- * children, and the richer kind is shown.
+ * Reads a node of the state's tree without its type. The first character of its children's names
+ * tells the type: `.` a record (a struct with named fields), `/` a map, `+` a set, and `#` a
+ * counter. A *candidate* child is one of the concurrent values of a multi-value register, and any
+ * other node is a plain register. A field whose type has changed has two kinds of children, and the
+ * kind that is tested first here is shown.
  */
 function valueIn(node: DotNode): Json {
   const names = [...node.children.keys()]

@@ -70,7 +70,8 @@ export class RequestTimes implements Traffic {
     if (!('status' in message) || message.type === 'visitors') return
     const request = this.#open.take(message.id)
     if (request === undefined) return
-    // Not-owner is the normal reply of a fallback, and makes a writer ask the next peer.
+    // A reply of `not-owner` counts as no error. It is the normal reply of a fallback, and only
+    // makes a writer ask the next peer.
     const { status } = message
     this.#observe(
       request.operation,

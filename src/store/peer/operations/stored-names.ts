@@ -53,7 +53,8 @@ export async function storedNames(
     after ?? (kind === 'lists' ? beforeLists : new Uint8Array()),
     signal
   )
-  // A name's *end* is the storage key after which the next name begins.
+  // Each member has sent one key for each of its names. A name's *end* is the storage key after
+  // which the next name begins, so it is the same whichever item of a list a member has sent.
   const found = [...replies.values()].flatMap(({ keys }) => keys.map(({ key }) => endOfName(key)))
   const nameEnds = [...new Map(found.map(end => [toMapKey(end), end])).values()].sort(compareBytes)
   const next = endOfPage(replies, nameEnds)
@@ -100,7 +101,9 @@ export async function* namesUnder(
   rest = /^([:/]|$)/
 ): AsyncGenerator<Uint8Array> {
   const start = toMapKey(prefix)
-  // The lowest storage key of a list whose name has this length and begins with `prefix`: the
+  // Lists are sorted by the length of their names first, so the matches are not next to each other:
+  // `team:1/a` lies among the names of 8 bytes, and `team:1/tasks` among those of 12. This gives
+  // the lowest storage key of a list whose name has this length and begins with `prefix`: the
   // header that encodes the length, and then the prefix.
   const firstListOfLength = (length: number): Uint8Array =>
     concatBytes(listPrefix(new Uint8Array(length)).subarray(0, -length), prefix)

@@ -31,7 +31,8 @@ export function listChanges(
   return mapped(
     followList(peer, list, { cursor: cursor === 'now' ? cursor : bytes, signal }),
     page => ({
-      // The feed's generator keeps its last page until the next, so the items are taken out of it.
+      // The feed's generator holds on to its last page until the next one comes. `splice` empties
+      // that page, so that its items do not stay in memory meanwhile.
       changes: (page.items as FeedItem[]).splice(0).map(item => entryOf(peer.run, item)),
       cursor: cursorMark + toBase64Url(page.cursor),
       reset: page.reset,

@@ -1,10 +1,12 @@
 /**
- * Deletes all items of lists. Each delete has the context of its read, so a write that the read did
- * not see stays.
+ * Deletes all items of lists at the running peer, for `clear` and `deleteList`. It reads a page of
+ * items, deletes them, and goes on with the next page. Each delete has the context of its read, so
+ * a write that the read did not see stays.
  *
- * A tab repeats its open calls when the leading tab changes. A clear that had begun is refused
- * then, because it would delete what was added meanwhile. `deduplication` records that it has
- * begun.
+ * The calling tab sends its unanswered calls again when another tab takes over the peer. A clear
+ * must not run twice, though. Say that Ada clears a list, Ben then adds an item, and her tab
+ * repeats the call: it would delete his item. So a clear stores a *deduplication record* before its
+ * first delete, and a repeated call that finds this record is refused.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { ClearResult } from '../../api/clearing.ts'
@@ -69,9 +71,9 @@ export async function clearLists(
       do {
         const page = await read(list, next, pageItems)
         peer.run.calls.advanced()
-        // Other writes record their call in their one commit, so that a repetition is recognised
-        // (`../tabs/README.md`). A clear takes many commits, so its record can only say that it has
-        // begun.
+        // `call` names the tab's call. Other writes store their deduplication record in the same
+        // commit as their data, so it proves that they are complete (`../tabs/README.md`). A clear
+        // takes many commits, so its record can only say that it has begun.
         if (call !== undefined && deduplication.own(call) === undefined)
           await deduplication.begin(call)
         if (beforeDeletes !== undefined) {

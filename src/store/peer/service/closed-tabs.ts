@@ -1,12 +1,14 @@
 /**
- * Sends the writes that closed tabs have left, where each tab has a peer and a database of its own.
+ * Sends the writes that closed tabs have left. That is needed where each tab has a peer and a
+ * database of its own, as with the option `tabs: 'each'`. Such a tab holds a lock on that database
+ * while it is open.
  *
- * A tab's offline writes wait in its database. If the tab closes and no other tab reuses the
- * database, the next connected tab hands them off. It runs a second peer on that database, which
- * owns nothing and stops once the owners have all writes.
+ * Say that Ada writes offline and closes the tab. Her writes wait in its database, which no tab may
+ * ever open again. So the next tab that is connected hands them off. It runs a second peer on that
+ * database, which owns no keys and stops once the owners have all writes.
  *
- * A sign-out must leave none of these databases behind, so `forget` runs the peers of all closed
- * tabs, and forgets them with its own.
+ * A sign-out must leave none of these databases behind. So `forget` runs the peers of all closed
+ * tabs, and deletes their data together with its own.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -26,12 +28,12 @@ const pollEveryMs = 500
 /** Timeout for handing off one tab's writes. The rest waits for the next tab that opens. */
 const timeoutMs = 60_000
 /**
- * A tab that has just been closed holds its lock a little longer. A sign-out must not take it for
- * an open one.
+ * How long a sign-out waits for the lock of another tab's database. A tab that has just been closed
+ * holds its lock a little longer, and a sign-out must not take it for an open tab.
  */
 const closingMs = 1000
 
-/** Starts a peer with this tab's options, but for these. */
+/** Starts a peer with this tab's options, except for those in `more`. */
 type Start = (
   more: Pick<PeerOptions, 'storage' | 'storageBytesMax' | 'weight'>
 ) => Promise<Lifecycle>
@@ -41,7 +43,9 @@ export class ClosedTabs {
   readonly #start: Start
   /** Aborting it ends the sending in the background. */
   #sending = new AbortController()
-  /** The sending may have a storage open until this resolves. */
+  /**
+   * Resolves when the latest handoff has ended. Until then it may have a closed tab's storage open.
+   */
   #handoff: Promise<void> | undefined
 
   constructor(tabs: OtherTabs, start: Start) {
@@ -79,8 +83,9 @@ export class ClosedTabs {
         started.push(await this.#startExtraPeer(peer, { storage }))
       } catch (error) {
         if (isInUse(error)) return
-        // The storage may have another ticket or cluster, or the disk may be full. The storage must
-        // be deleted all the same.
+        // The peer may fail to start because the storage has another ticket or cluster, or because
+        // the disk is full. The sign-out must delete the storage all the same, so it gets it
+        // without a peer.
         await storage.open()
         storages.push(storage)
         if (await hasUnsentWrites(storage, refusalReasons)) inDoubt += 1
@@ -133,7 +138,10 @@ export class ClosedTabs {
     )
   }
 
-  /** The further peer reaches the cluster as this tab's own does. */
+  /**
+   * Starts a peer on a closed tab's storage. It gets the addresses that the app has given to
+   * `join()`, and its network is cut if that of this tab's own peer is.
+   */
   async #startExtraPeer(
     peer: Lifecycle,
     more: Pick<PeerOptions, 'storage' | 'weight'>
@@ -181,7 +189,8 @@ async function sendAll(
   const hasWrites = async (): Promise<boolean> =>
     (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
   try {
-    // The peer may just be taking refused entries up again.
+    // The peer has just started, and may be putting refused writes back into its queue of unsent
+    // ones. Without this pause, the storage could look finished before that.
     await pause(clock, pollEveryMs)
     while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites()))
       await pause(clock, pollEveryMs)

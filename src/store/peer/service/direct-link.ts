@@ -116,8 +116,9 @@ export class DirectLink implements EngineLink {
       caller: CallerOf<Name>,
       ...input: readonly unknown[]
     ) => AnswerOf<Name>
-    // `memberCode` is the separately loaded code that a client does without. Only that code begins
-    // a restart that calls wait for, so it also has the function that holds them back.
+    // `restarting` is set while the peer restarts, and new calls must wait for that. Only a member
+    // restarts in this way, so the function that holds calls back is in `memberCode`, the
+    // separately loaded script that a client does without.
     const { restarting, memberCode } = this.#peer
     if (restarting === undefined || memberCode === undefined) return serve(caller, ...input)
     // The peer is restarting, so the call is held back until it runs again.

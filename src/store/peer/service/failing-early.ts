@@ -1,6 +1,8 @@
 /**
- * Reports to the sync state a write that fails in the calling tab, before the running peer has
- * heard of it.
+ * Makes `peer.sync()` show a write that has failed before it was even sent. Say that Ada saves a
+ * value that its codec rejects. The call throws in her own tab, and the running peer, which keeps
+ * the sync states, never hears of the write. Without a report, her app would go on saying that
+ * everything is on the server.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'
@@ -25,8 +27,8 @@ export function preparing<Value>(
 }
 
 /**
- * A write with a bad key has still failed in its list, if that has a good name, and in the whole
- * peer.
+ * Returns what the failure is reported for. That is usually the key. If the key itself is invalid,
+ * it is the key's list, and if the list's name is invalid too, it is the whole peer.
  */
 function scopeOf(key: unknown): CheckedScope {
   let scope: CheckedScope = {}

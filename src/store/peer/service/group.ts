@@ -6,6 +6,10 @@ import type { GroupState } from '../../api/group.ts'
 import { holdersOf } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
+/**
+ * `isSaving` is true while a write's call is under way, and counts as one more unsent write.
+ * `holdersOf` knows which of the writes in this device's replica no other member has yet.
+ */
 export function groupOf({ run, outbox, sync, mailboxes }: Lifecycle, isSaving = false): GroupState {
   const { waiting, refused } = outbox.entries.at
   const unsent = Number(isSaving) + sync.underWay().length + waiting.size + refused.size

@@ -1,4 +1,8 @@
-/** Delays a call while the peer restarts. Calls that wait for one promise keep their order. */
+/**
+ * Delays a call while the peer restarts, for `direct-link.ts`. `restarted` resolves when the peer
+ * runs again. All held calls wait for that one promise, so they go on in the order of their
+ * arrival.
+ */
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import { reasonOf } from '../../support/text.ts'
 

@@ -94,8 +94,9 @@ export class Lifecycle {
   readonly persistence = new Persistence(() => this.run)
   readonly stopReason = new StopReason()
   /**
-   * The tabs that keep unsent work outside the outbox, such as files. A sign-out asks them how much
-   * of it would be lost.
+   * The tabs that keep unsent work outside the outbox, such as files. Each kind of such work is a
+   * *part*, and each tab is here as a function that asks its parts. A sign-out asks how much of
+   * that work would be lost.
    */
   readonly tabsWithParts = new Set<AskParts>()
   /** The peer's id at its start. A later run may have another. */
@@ -105,8 +106,8 @@ export class Lifecycle {
   #requests: Requests
   #phase: 'running' | 'storage-lost' | 'stopped' = 'running'
   /**
-   * The latest replacement of the run, after a storage loss, a restart or an erasure. It resolves
-   * to true if a run is going then.
+   * The latest replacement of the run, after a storage loss, a restart or an erasure by `forget`.
+   * It resolves to true if a new run has begun, and to false if the peer is left without one.
    */
   #replacingRun: Promise<boolean> = Promise.resolve(true)
   /** Is set during a {@link restart}. */
@@ -317,7 +318,11 @@ export class Lifecycle {
     await stopping
   }
 
-  /** Ends the run with `lastWrite`, and begins the next, unless the peer is about to end anyway. */
+  /**
+   * Ends the run with `lastWrite` as its last write to the storage, and begins the next run. New
+   * calls wait meanwhile. It does nothing if the peer is leaving, restarting already, or not
+   * running.
+   */
   restart(lastWrite: () => Promise<void>): void {
     const isEnding = this.#departure !== undefined || this.#restart !== undefined
     if (this.#phase !== 'running' || isEnding) return
@@ -410,7 +415,9 @@ export class Lifecycle {
     for (let attempt = 1; !this.isStopped; attempt++) {
       try {
         const started = await this.#creator.restart({ seed, view: protocol.members })
-        // A storage may be lost again while it is being refilled, and is not empty then.
+        // Say that the storage was emptied, and is lost a second time while other owners refill it.
+        // The third run does not start empty, but still lacks data. So the earlier `startedEmpty`
+        // is kept.
         this.#started = {
           ...started,
           startedEmpty: started.startedEmpty ?? this.#started.startedEmpty
@@ -440,7 +447,9 @@ export class Lifecycle {
   #reportLostWrites(oldRun: Run, oldOutbox: Outbox, next: Started): void {
     for (const { key } of oldOutbox.entries.undelivered())
       if (next.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
-    // A full replica may have delivered writes only to itself. Their keys are not known.
+    // A full replica acknowledges a write once its own replica has it, so the outbox no longer
+    // lists that write. If the storage came back empty before another member had got such writes,
+    // they are lost too. Their keys are not known, so the loss is reported for the whole peer.
     if (next.startedEmpty !== undefined && holdersOf(oldRun).hasSelfAcknowledged) this.sync.lost({})
   }
 
@@ -449,11 +458,13 @@ export class Lifecycle {
     this.#stopped.abort()
     this.sync.stop()
     this.#departure?.close()
+    // Each watch is woken, so that it sees the stop and ends.
     for (const changed of [...this.#started.watchers.values()].flatMap(set => [...set])) changed()
     this.#endBackoff()
     this.#started.outbox.isEnding = true
-    // When half of the grace period is over, `hurryAll` stops the waits for the owners. Those edits
-    // are then stored as offline edits, while there is time for that.
+    // Edits in flight may be waiting for the owners, and would fail at the end of the grace period.
+    // So when half of that period is over, `hurryAll` ends those waits. The edits are then stored
+    // in the outbox, as if the device were offline.
     const cancel = this.run.clock.schedule(drainTimeoutMs / 2, () => this.#requests.hurryAll())
     try {
       const hasRun = await this.#replacingRun

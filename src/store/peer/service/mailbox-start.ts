@@ -1,8 +1,11 @@
 /**
  * Starts the sync with a peer's *mailboxes*, the encrypted copies of its group's data at relays
- * (`store/mailbox/README.md`). That usually follows the start of the network. It comes first if a
- * page on its first visit already shows rows from a mailbox, which the page passes on in a
- * `Handover`.
+ * (`store/mailbox/README.md`). `start.ts` usually does that after it has started the network.
+ *
+ * A first visit is different. There the page has downloaded a mailbox by itself, and shows its rows
+ * before the peer's code has loaded. It passes that download to the peer in a `Handover`, together
+ * with the key pair that it has made for the peer. The mailboxes then start before the network, to
+ * store those rows (`storeShown`).
  */
 import type { NewIdentity } from '../../engine/disk/storage-state.ts'
 import { isMemberRun, type Run } from '../../engine/driver/run.ts'

@@ -1,6 +1,7 @@
 /**
- * The code that a client never runs. A page fetches it as a script of its own, so the other files
- * of the store import only its type.
+ * Gathers the code that only a member runs, and a client never does. A page fetches it as a script
+ * of its own, so that a client does not download it. For that reason the other files of the store
+ * import only its type, and get the code from `loadMemberCode`.
  */
 import type { ReplicaPolicy } from '../../extension/policy.ts'
 import { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'

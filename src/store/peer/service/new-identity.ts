@@ -1,10 +1,14 @@
 /**
- * What a peer does when another process is proven to run with its key, because a folder or a browser
- * profile was copied. Two peers with one id cannot connect, and displace each other everywhere.
+ * What a peer does when another process is proven to run with its key pair, because a folder or a
+ * browser profile was copied. Two peers with one id cannot connect to each other, and each
+ * displaces the other's connections to the rest of the cluster.
  *
- * A page offers its user no remedy, so a device with full replication takes a new key pair. It owns
- * every key under any id, so no data moves, and the old id stays a member: the other process. A
- * server's id is in the ring and in addresses, and a ticket is issued for one id, so those only warn.
+ * A page offers its user no remedy for that. So a device that is a full replica takes a new key
+ * pair, and restarts. It stores every key whatever its id is, so no data has to move. Its old id
+ * stays a member of the group, because the other process goes on using it.
+ *
+ * All other peers only warn. A server cannot change its id, because the ring and its addresses
+ * contain it. Nor can a peer with a ticket, because a ticket is issued for one id.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -32,15 +36,16 @@ export async function resolveDuplicate(peer: DuplicatedPeer): Promise<void> {
   if (!protocol.isFullReplica || options.durable || tickets !== undefined || !isFirst)
     return warn(run)
   try {
-    // A tab that has lost the lead also looks like a duplicate, of the tab that now runs the peer.
-    // It must not change the identity. The database refuses its writes, so it gets no further than
-    // this one.
+    // A tab that has just lost the lead also looks like a duplicate, of the tab that now runs the
+    // peer. It must not change the identity. This write, which records the old id, stops such a
+    // tab: the database refuses the writes of a former leader.
     await storage.write(withShare([formerIdsRow([...peer.formerIds, protocol.peerId])]))
   } catch (error) {
     return isStoreError(error) && error.code === 'ERR_QUOTA' ? warn(run) : driver.checkGone(error)
   }
   options.logger.info('a copy of this storage is running, so this peer takes a new identity')
-  // Request ids and the cursors of feeds name the replica, so the two must not share that either.
+  // The copy also has this storage's replica id. Request ids and the cursors of feeds contain that
+  // id, so the peer takes a new one of those too.
   const replica = { type: 'put', key: replicaIdKey, value: utf8(toHex(random.bytes(8))) } as const
   peer.restart(() => storage.write(withShare([...seedRows(random.bytes(32)), replica])))
 }

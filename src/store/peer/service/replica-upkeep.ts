@@ -29,7 +29,8 @@ export class ReplicaUpkeep {
     this.#view = view
     this.dropped = new DroppedCopies(view, run)
     this.#expiry = new Expiry(run)
-    // An expiry is a delete. Reads hide the overdue values until a member's delete arrives.
+    // Expiring a value means writing a delete, and a *passive* peer, which is read-only or frozen,
+    // writes nothing. Its reads hide the overdue values until a member's delete arrives.
     if (isPassive(run)) this.#expiry.stop()
     this.#reclaimer = new SpaceReclaimer(storage, clock, () => metrics.count('storage.reclaimed'))
     this.report = replicaReporter(run, {
@@ -42,9 +43,12 @@ export class ReplicaUpkeep {
 
   readonly restoreCopy: RestoreCopy = (key, cached) => restoreCopy(this.#run, key, cached)
 
-  /** Takes up what an earlier run has left. The outbox must be open. */
+  /**
+   * Takes up what an earlier run has left: values that wait for their expiry, and the offline
+   * writes that release 0.1.0 stored as hints, which move into the outbox. The outbox must be open.
+   */
   resume(outbox: Outbox, hasExpiries: boolean): void {
-    // What is not taken over stays as hints, until the next start.
+    // A write that cannot be moved stays a hint, and the next start tries again.
     adoptEarlierWrites(this.#run, outbox, key => this.#view.stored.replica(key)).catch(
       () => undefined
     )

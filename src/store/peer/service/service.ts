@@ -63,7 +63,7 @@ export interface AskedCaller<Question = unknown, Answer = unknown> extends Calle
   readonly back: (question: Question) => Promise<Answer>
 }
 
-/** A caller who may want to know what the call deletes. The call does not wait for that. */
+/** A caller who may pass a callback to learn what the call deletes. */
 type ToldCaller<Update> = Partial<AskedCaller<Update, void>>
 
 function fireAndForget<Update>({
@@ -109,6 +109,12 @@ export function serviceOf(peer: Lifecycle) {
       context: ContextToken,
       request: Request
     ) => peer.requests.delete(key, context, localRequest(request, caller), fireAndForget(caller)),
+    /**
+     * Reads the key, and calls the caller back for the new value. `shown` is the edit if the
+     * calling tab has it on its screen already. `takesOffer` asks for the cached value in advance
+     * while the owners are slow, so that a tab which closes can still finish its edit
+     * (`../tabs/carried-updates.ts`).
+     */
     update: (
       caller: AskedCaller<UpdateRound, PlannedWrite>,
       key: Uint8Array,
@@ -127,7 +133,10 @@ export function serviceOf(peer: Lifecycle) {
       keys: readonly BatchKey[],
       request: Request
     ) => peer.requests.batch({ keys, back: caller.back }, localRequest(request, caller)),
-    /** With `showsPages`, the caller gets each page before it is deleted. */
+    /**
+     * With `showsPages`, the caller gets each page of items before it is deleted. If that is
+     * `'awaited'`, the deletes wait for the caller's answer.
+     */
     clear: (
       caller: ToldCaller<ClearedPage>,
       lists: readonly Uint8Array[],
@@ -191,8 +200,10 @@ export function serviceOf(peer: Lifecycle) {
       notifying(caller, peer.sync.live(scope).subscribe),
     group: (caller: AskedCaller<GroupState>) =>
       notifying(caller, notify => followGroup(peer, notify)),
+    /** Sends the sync states of all keys and lists to another tab, which keeps a copy of them. */
     syncNews: (caller: AskedCaller<SyncUpdate>) =>
       notifying(caller, notify => peer.sync.follow(notify)),
+    /** Records a write that has failed in its tab, so that the sync state shows the failure. */
     writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.rejected(scope),
     outbox: async (_caller: Caller) => {
       peer.mustRun()
@@ -276,11 +287,15 @@ export function serviceOf(peer: Lifecycle) {
         code.expireTickets(run, peerId, lifetimeMs, signal)
       ),
     renewTicket: async (_caller: Caller, tab?: string) => running().tickets?.renew(tab),
+    /**
+     * A tab offers its `ticket` function, through which the peer can then fetch its access token.
+     */
     offerTickets: ({ back, signal }: AskedCaller<string, string>, tab: string) =>
       openUntilAborted(
         signal,
         peer.ticketSources.add(tab, ({ peerId }) => back(peerId))
       ),
+    /** A tab has opened whose login may be better than the peer's, so its ticket is tried. */
     tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
     evict: async ({ signal }: Caller, name: string, isForced: boolean) =>
       asOperator(peer, 'evict', (code, run) => code.evict(run, name, isForced, signal)),

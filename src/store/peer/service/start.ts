@@ -138,6 +138,8 @@ async function startLifecycle(
   // Only the first run: a founder whose storage is emptied later has to download like anybody else.
   if (checked.founder) started.run.protocol.founded()
   const { connectivity, tickets } = started.run
+  // When the page closes, the peer sends what it has held back, and tells the others that it is
+  // going. `forgetGoodbye` removes that listener.
   const forgetGoodbye = platform.onGoodbye(() => {
     started.run.protocol.flushDeferredCopies()
     started.run.network.goodbye()
@@ -179,7 +181,9 @@ async function startLifecycle(
     return peer
   }
   await started.indexed
-  // A returning device can serve its local copies at once.
+  // A newcomer waits for its first contact, while a returning device can serve its local copies at
+  // once. A newcomer is a peer that has met no member yet, and has addresses to join by. A peer
+  // that still waits for its ticket does not count, since nobody would let it in before that.
   const isNewcomer =
     !started.hasMetOthers && started.run.options.join.length > 0 && tickets?.isAwaited !== true
   if (!checked.founder) await firstContact(started, isNewcomer)
@@ -203,7 +207,14 @@ async function startLifecycle(
   throw new StoreError(refusal.code, refusal.message, { details: { peer: refusal.peer } })
 }
 
-/** Waits, for a bounded time, for the members that this peer's first read needs. */
+/**
+ * Waits, for a bounded time, for the members that this peer's first read needs. There are three
+ * cases (`store/engine/driver/first-contact.ts`):
+ *
+ * - A new and empty member of a group waits for the copies of the others, and for the mailbox.
+ * - A newcomer to a cluster with servers waits until it reaches enough owners.
+ * - A peer that was the only owner waits to hear whether others have joined meanwhile.
+ */
 async function firstContact(
   { run, hasMetOthers, mailboxes }: Started,
   isNewcomer: boolean
@@ -243,7 +254,10 @@ async function startRun(
 /** The parts of a peer that survive the loss of its storage. */
 interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly watchers: Watchers
-  /** The cluster's keys, the new one first; none without a secret. */
+  /**
+   * The key pairs that are derived from the cluster's secrets, and sign its tickets. That of the
+   * newest secret comes first. A cluster without a secret has none.
+   */
   readonly issuers: Promise<readonly Identity[]>
   /** The addresses given to `join()`. */
   readonly added: readonly string[]
@@ -328,6 +342,7 @@ async function startOn(
     issuers,
     tickets
   )
+  // `nextTask` yields to the event loop, so that the start is not one long task.
   if (platform.nextTask !== undefined) await platform.nextTask()
   const join = await addressesToJoin(platform, options, storage, added)
   const networkRole = isClient || memberCode === undefined ? clientRole : memberCode.memberRole

@@ -1,13 +1,20 @@
 /**
- * The call by which a tab stays in a presence room, and its work at the running peer.
+ * The call by which a tab stays in a presence room, as the running peer serves it. That peer may be
+ * in another tab. A *visitor* is a participant of the room, who shares a small state such as a
+ * cursor position.
  *
- * The peer keeps two requests open at the tab, and repeats each as soon as it is answered: a long
- * poll for the visitor's state, and the next update of the room. So neither side queues anything
- * for a slow other side, a tab that is closed or frozen simply stops answering, and a new leader
- * that gets the call again learns all that it needs.
+ * While the call is open, the peer asks the tab two things through a callback, and repeats each as
+ * soon as it is answered:
  *
- * A *visitor* is a participant of the room. A `Stay` is the wire form of its session: an id, a
- * version, and its encoded state in the field `said`.
+ * - `serveVisit` asks for the visitor's next state, in a long poll, and passes it to the room.
+ * - `UpdateSender` hands the tab the next update of the other visitors.
+ *
+ * Only one question of each kind is open at a time, so nothing queues up for a slow side. A tab
+ * that is closed or frozen simply stops answering. And a new leader that gets the call again learns
+ * all that it needs from the first answer.
+ *
+ * A `Stay` is the wire form of a visitor's session: an id, a version, and the encoded state in the
+ * field `said`.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { nameOf } from '../../../dynamo/protocol/presence/visitor-table.ts'
@@ -94,6 +101,7 @@ class UpdateSender {
     this.#askTab = askTab
   }
 
+  /** Call when the room may have changed. If an update is on its way, another one follows it. */
   readonly wake = (): void => {
     this.#isDue = true
     // A failure only ends the sending. If the tab is gone, the long poll in `serveVisit` fails too,

@@ -40,8 +40,8 @@ interface OpenUpdate {
   readonly call: TabCall
   readonly decide: Decide
   /**
-   * True if it may share the write of the update before it, because it waits too and has no options
-   * of its own.
+   * True if a closing page may combine this update with the one before it into one write. That is
+   * so if it also waits for the owners, and has no options of its own.
    */
   readonly isPlain: boolean
   /** Aborts when its call has ended. */
@@ -61,9 +61,9 @@ export class CarriedUpdates {
   }
 
   /**
-   * Runs one update at the leader. `back` applies the caller's function to a round. `numbered` is
-   * the request as it crosses to another tab, and `shown` is the edit that is on the screen
-   * already.
+   * Runs one update at the leader. `back` applies the caller's function to a round. `waitPolicy`
+   * says whether the update waits for the owners before its function runs. `numbered` is the
+   * request as it crosses to another tab, and `shown` is the edit that is on the screen already.
    */
   async carry(
     back: Decide,
@@ -74,6 +74,8 @@ export class CarriedUpdates {
     shown: ShownEdit | undefined
   ): Promise<PutResult> {
     const { calls, platform } = this.#tab
+    // These are the request ids of the first real write and of the latest draft. A later leader
+    // gets the same id, so that the update counts once.
     let requestId: RequestId | undefined
     let draftId: RequestId | undefined
     const decide: Decide = async round => {
@@ -99,6 +101,8 @@ export class CarriedUpdates {
     const attempt = (): Decide => {
       let rounds = 0
       return async round => {
+        // Only an offer has a `standIn`, which is the template for the sibling that its write will
+        // become (see `roundAfter`).
         const isOffer = round.standIn !== undefined
         if (isOffer) {
           // The leader ignores the answer to an offer.
@@ -130,9 +134,10 @@ export class CarriedUpdates {
   }
 
   /**
-   * The page is closing. Applies the update `head` to its offer, and the key's later updates to the
-   * result. They become one write. Without an offer, the leader is asked to stop waiting for the
-   * owners.
+   * The page is closing, so the update `head` cannot wait for its real round. This applies its
+   * function to the offer, and the functions of the key's later updates to that result. They become
+   * one write, which the call `hurry` takes to the leader. Without an offer, `hurry` only asks the
+   * leader to stop waiting for the owners.
    */
   #flushOnLeaving(key: Uint8Array, head: OpenUpdate): void {
     if (head.firstWrite !== undefined) return
@@ -161,11 +166,12 @@ export class CarriedUpdates {
       update.firstWrite.catch(() => undefined)
     }
     void latestWrite.then(write => {
-      // A repeated `hurry` has only the key. The next leader gets the write with the repeated
-      // updates, and deduplicates it.
+      // If the leader changes, `hurry` is repeated with only the key. The next leader gets the
+      // write anyway, as the `firstWrite` of the repeated updates, and deduplicates it there.
       const input: InputOf<'hurry'> = [key, write, calls]
       const beforeResending = (): void => void input.splice(1)
-      // If the update is refused, no later leader may get its write.
+      // The call ends with the update's own call. If the update has been refused, a later leader
+      // must not get its write through a repeated `hurry`.
       const { signal } = head.ended
       this.#tab.unawaited(this.#tab.calls.run('hurry', input, { signal, beforeResending }))
       if (write !== undefined) combinedWrite.resolve(write)

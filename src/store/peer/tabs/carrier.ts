@@ -1,16 +1,20 @@
 /**
- * Forwards a tab's calls to the leader, with failover. Each new leader gets the open calls again,
- * and most need nothing but their row in the call table for that. This file handles the others: a
- * write must count once, a listing must resume where it was, and a read may be answered from the
- * database before any tab leads.
+ * Forwards a tab's calls to the *leader*, the tab that runs the peer, with failover. If the leader
+ * goes, the next one gets the unanswered calls again. For most calls, sending the same input again
+ * is enough (`forwardPlainCall`). This file also has a handler for each of the others: a write must
+ * count once, a listing must resume where it was, and a read may be answered *early*, straight from
+ * the database, before any tab leads.
  *
  * Each handler takes the `caller` and then the call's input. `caller.back` is the callback by which
- * the leader asks the calling tab something, or hands it an item. An *attempt* is the sending of a
- * call to one leader, and the option `attempt` gives the `back` for it. `pulled` turns such pushed
- * items into an async iterable.
+ * the leader asks the calling tab something, or hands it an item. `tab.calls.run` keeps a call open
+ * until some leader has answered it. An *attempt* is the sending of a call to one leader, and the
+ * option `attempt` gives the `back` for it. `pulled` turns items that are pushed through `back`
+ * into an async iterable.
  *
  * `numbers.during` gives a write the sequence number by which a leader deduplicates it.
- * `tab.headStart.end()` starts the engine now, where it would first let the page draw.
+ * `tab.direct` is set only while this tab is the leader itself. `tab.headStart.end()` starts the
+ * engine now, where it would first let the page draw. `tab.unawaited` reports the failure of a call
+ * that nobody awaits.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
@@ -88,7 +92,11 @@ function forwardPlainCall(
   }
 }
 
-/** Lets only one attempt of a call use `back`: the first one that does. */
+/**
+ * Lets only one attempt of a call use `back`: the first one that does. The calls that need this are
+ * the export and the import of a backup. A second leader would begin at the first chunk again,
+ * while the caller is in the middle.
+ */
 function oneAttempt<Question, Answer>(
   back: (question: Question) => Promise<Answer>,
   outcome: WriteOutcome
@@ -144,7 +152,8 @@ function reads(tab: Tab): SpecialCalls {
       const watch = { window, mark: 0 }
       watches.set(id, watch)
       const attempt = (): Push<Item> => {
-        // The mark must arrive after the watch, which is sent once this function has returned.
+        // A new leader does not know the barrier that this watch is waiting for, so it is sent
+        // again. It must arrive after the watch, which is sent once this function has returned.
         if (watch.mark > 0)
           queueMicrotask(() => tab.unawaited(tab.calls.run('markWatch', [id, watch.mark])))
         return push
@@ -239,8 +248,9 @@ function writes(tab: Tab): SpecialCalls {
     requestId ?? numberedRequest(tab.stateCopy.replicaId, (count = (count + 1) >>> 0))
   const recordFailure = (scope: CheckedScope): void => {
     const recording = tab.calls.run('writeFailed', [scope])
-    // This tab shows `'refused'` until a leader has recorded the failure. If the tab stops before
-    // that, the state stays.
+    // The sync state of the key or list (`scope`) must show the failure, also before a leader has
+    // recorded it. So this tab shows `'refused'` by itself until then. `hold` sets that state now,
+    // and returns the function that releases it. If the tab stops first, the state stays.
     tab.unawaited(recording.then(tab.sync.hold('refused', scopesOf(scope))))
   }
   /**
@@ -252,7 +262,7 @@ function writes(tab: Tab): SpecialCalls {
     writing: Promise<Result>,
     scopes?: readonly string[]
   ): Promise<Result> => {
-    // The write is lost if the page is closed before the engine has it.
+    // The write is lost if the page is closed before the engine has it, so the engine starts now.
     tab.headStart.end()
     const release =
       tab.direct === undefined
@@ -297,15 +307,18 @@ function writes(tab: Tab): SpecialCalls {
     },
     update: ({ back }, key, waitPolicy, request, shown) => {
       const shownWithId = shown && { ...shown, requestId: requestIdOf(request) }
-      // An edit that is on the screen builds on this tab's earlier edits, so it overwrites the key
-      // (`README.md`).
+      // An edit that is on the screen was made to the result of this tab's earlier edits, and so
+      // contains them. It counts as overwriting the key: once a leader has executed it, it does not
+      // repeat an earlier call for that key (`README.md`).
       const updating = numbers.during(request, shown !== undefined, asked =>
         updates.carry(back, key, waitPolicy, request, asked, shownWithId)
       )
       return trackSyncState({ key }, updating)
     },
     batch: ({ back }, keys, request) => {
-      // Every leader gets the same writes, so that the batch counts once.
+      // The leader asks for the batch's writes in portions, each of which begins at the index
+      // `from`. The answers are remembered, so that every leader gets the same writes and the batch
+      // counts once. The question `'entered'` is only a notification, and is passed on.
       const answers = new Map<number, Promise<BatchAnswer>>()
       const answer: typeof back = question => {
         if (question === 'entered') return back(question)
@@ -327,8 +340,9 @@ function writes(tab: Tab): SpecialCalls {
       return trackSyncState({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
     },
     clear: ({ back }, lists, request, showsPages) => {
-      // A clear has no request id of its own. The `''` below marks it as a write all the same, so
-      // that a tab which wakes hours later does not repeat it.
+      // A clear has no request id of its own. The `''` below marks it as a write all the same.
+      // `open-calls.ts` does not repeat an old write, so a tab that wakes hours later does not
+      // clear the list again.
       const clearing = numbers.during(request, false, (asked, beforeResending) =>
         tab.calls.run('clear', [lists, asked, showsPages], {
           ...waitOf(request),
@@ -343,7 +357,9 @@ function writes(tab: Tab): SpecialCalls {
   }
 }
 
-/** The calls that change the tab too, or name it. */
+/**
+ * The calls that also change this tab's own state, or that tell the leader which tab is calling.
+ */
 function others(tab: Tab): SpecialCalls {
   return {
     join: (caller, addresses) => {

@@ -139,8 +139,9 @@ export class EarlyReads {
   }
 
   /**
-   * True for an empty full replica that has met nobody. Its peer waits for the first download
-   * (`firstContact` in `start.ts`), and may then have the key that is missing now.
+   * True for an empty full replica that has met nobody, and has not created its group. A key that
+   * is missing on such a device may well exist in the group. So the read is left to the peer, which
+   * waits for the first download (`firstContact` in `../service/start.ts`).
    */
   async #isNewcomer(): Promise<boolean> {
     const { fullReplica, stateCopy } = this.run
@@ -181,9 +182,10 @@ export class EarlyReads {
       () => undefined
     ))
       marks.push(toMapKey(keyOfRow(key)))
-    // The result is not whole if a row is damaged, or while the first download is unfinished
-    // (`awaitedKey`). A newcomer who was alone has marked her lists complete before that download
-    // began.
+    // The result is not whole if a row is damaged, or while the group's first download is
+    // unfinished, which the row `awaitedKey` says. The span marks alone would not do. Say that Ben
+    // has joined a group while nobody was online: his empty lists were marked as complete then,
+    // before the download began.
     const [found, unfinishedSync] = await Promise.all([
       view.range(range, { spans: markedSpans(toMapKey(range.list), marks) }),
       firstIntact(this.#rows, [awaitedKey])
@@ -223,9 +225,11 @@ export class EarlyReads {
   }
 
   /**
-   * The result's context tells a later put which versions its caller has seen. `seenEarly` lists
-   * them for a read without a peer. If a value with an expiry is gone, it keeps only that value's
-   * creation marker among the writes, so that the peer treats the put as creating a new value.
+   * Builds the result of a key, with the context that tells a later put which versions its caller
+   * has seen. A read without a peer gets those versions from `seenEarly`. That function has one
+   * special case, for a value with an expiry that is gone: the context then names only the marker
+   * of that value's creation. By that, the peer knows that a put with this context creates a new
+   * value, and does not renew the old one.
    */
   #result(key: Uint8Array, record: WholeRecord): GetResult {
     return getResult({ record, from: 'kept', replied: [], r: 0, n: 0 }, this.#writers, () =>

@@ -165,8 +165,9 @@ export class Election {
   }
 
   /**
-   * The library's code is running in this tab. On a slow phone that may leave no time for ticks and
-   * pings, and the other tabs must not take this one for hanging.
+   * Call whenever the library's code runs in this tab. On a slow phone, long work may keep the
+   * tick's timer from firing, and the other tabs would take this tab for hanging. So if a tick is
+   * overdue, the heartbeat is sent from here.
    */
   readonly running = (nowMs: number): void => {
     if (nowMs - this.#lastHeartbeatMs < overdueTickMs) return
@@ -175,7 +176,10 @@ export class Election {
     this.#session?.ping()
   }
 
-  /** Tells the calls of all tabs, once a tick at most, that this tab's start goes on. */
+  /**
+   * Reports that this tab's start of the peer has made progress, once a tick at most. The waiting
+   * calls of all tabs then do not time out.
+   */
   #advanced(): void {
     const nowMs = this.#tab.clock.monotonicMs()
     if (nowMs - this.#lastProgressMs < tickMs) return
@@ -189,7 +193,8 @@ export class Election {
   }
 
   #announceTerm(): void {
-    // A leader that is stopping must not turn away the next user, who may have another secret.
+    // A leader that is stopping stays silent. Say that Ada signs out, and Ben's tab opens with
+    // another secret. If her tab still announced itself, his would see other options, and fail.
     if (this.#term !== undefined && !this.#isStopping)
       this.#announce({
         type: 'leader',
@@ -221,7 +226,8 @@ export class Election {
 
   /** Another tab says that it leads. This tab follows it, if the two have the same options. */
   #onLeaderAnnounced(message: Extract<Announcement, { type: 'leader' }>): void {
-    // Two tabs claim to lead. The storage has fenced one of them, so this tab asks its storage.
+    // Two tabs claim to lead, and the storage has fenced one of them. This tab tries a write, whose
+    // failure would show that it is the one.
     if (this.#term !== undefined) return this.leader?.probeFence()
     this.#silentTicks = 0
     if (!message.fingerprints.some(each => this.#tab.identity().fingerprints.includes(each)))
@@ -297,16 +303,18 @@ export class Election {
   }
 
   /**
-   * Steals the lock from a silent leader. All followers time out together, so a second lock picks
-   * one of them. If the holder of that lock hangs too, it is stolen as well.
+   * Steals the lock from a silent leader. All followers time out together, and would steal the lock
+   * from each other. So they first ask for a second lock, and only the tab that gets it steals. It
+   * holds that second lock for two ticks. If it hangs too, the others steal the second lock after
+   * twice the usual silence.
    */
   async #steal(): Promise<void> {
     const { origin, name, clock } = this.#tab
     const ifHeld = this.#silentTicks > 2 * silentTicksMax ? 'steal' : 'give up'
     const steal = async (isGranted: boolean): Promise<void> => {
       if (!isGranted || this.#term !== undefined || this.#silentTicks <= silentTicksMax) return
-      // A tab that has withdrawn may be frozen, so that its timers stand still. It would then never
-      // release the second lock.
+      // This tab has withdrawn meanwhile, and may be about to be frozen. Its timers would then
+      // stand still, and it would never release the second lock. So it returns at once.
       if (this.#channel === undefined) return
       this.#requestLock('steal')
       await within(clock, 2 * tickMs, done => (this.#releaseStealLock = done))
@@ -332,6 +340,8 @@ export class Election {
     signal.addEventListener('abort', () => request.withdraw())
     request.ended.catch((cause: unknown) => {
       if (signal.aborted) return
+      // A request that fails before it was ever granted means that the browser denies this page its
+      // locks.
       if (this.#term === undefined && !this.#isStandingBy) return this.#tab.refused(denied(cause))
       // The lock was stolen.
       this.#lease?.abort()

@@ -55,15 +55,17 @@ export class FirstVisit {
   }
 
   /**
-   * Ends a download that is still running. The peer goes on with it, and stores each segment as it
-   * arrives, so that short visits on a slow network add up.
+   * Returns what this visit has made and downloaded, for the peer that is starting. It also ends a
+   * download that is still running. The peer goes on with that download, and stores each segment as
+   * it arrives, so that short visits on a slow network add up.
    */
   handOver(cluster: string = this.#cluster): Handover {
     this.#handedOver.abort()
     // A peer of a newer invite link has another mailbox, and cannot read these segments.
     if (cluster !== this.#cluster)
       return { identity: this.#identity, segments: new Map(), shownNames: undefined }
-    // A start that fails is repeated, and then needs all segments again.
+    // The peer gets a copy of the map. If its start fails, it is repeated, and needs all segments
+    // again.
     const segments = new Map(this.#segments)
     return { identity: this.#identity, segments, shownNames: this.#shownNames }
   }
@@ -83,7 +85,8 @@ export class FirstVisit {
     ])
     const fetch: SegmentSource['fetch'] = async name => {
       signal.throwIfAborted()
-      // The request has no signal, because the peer takes it over.
+      // The request is made without the signal, so that it goes on after the handover. The peer
+      // then awaits it, and does not download the segment a second time.
       const request = port.read(name)
       this.#segments.set(name, request)
       return request

@@ -88,7 +88,8 @@ export class FollowedSync {
     const fromLeader = this.#fromLeader
     const isSaving = (scope: string): boolean =>
       saving.has(scope) || fromLeader?.states.get(scope) === 'saving'
-    // A clear of an enclosing scope counts as a write of this one.
+    // A `clear` of a list that encloses this scope counts as a write of this scope too. `clearOf`
+    // gives the name under which such a clear is counted.
     if ([name, ...scopes.map(clearOf)].some(isSaving)) return 'saving'
     return refused.has(name) ? 'refused' : (fromLeader?.states.get(name) ?? fromLeader?.rest)
   }

@@ -22,8 +22,9 @@ import type { RangePatch } from '../../sync/watch/patches.ts'
 import { forAnotherTab } from './carried-patches.ts'
 
 /**
- * So many one-second ticks of silence end a session. They are fewer while an update waits for the
- * follower, because other updates of that key wait too.
+ * The number of one-second ticks without a message from the follower after which its session is
+ * closed. The limit is lower while an update waits for the follower's function, because all other
+ * updates of that key wait too.
  */
 const silentTicksMax = { idle: 10, updating: 2 } as const
 
@@ -55,7 +56,8 @@ export class LeaderSession {
       ({ name }) => name === 'update' || name === 'batch'
     )
     if (++this.#silentTicks > silentTicksMax[isUpdating ? 'updating' : 'idle']) this.close()
-    // The follower's ping may be waiting here behind thousands of other messages.
+    // The follower may have sent a ping that is waiting here behind thousands of other messages. It
+    // would get no answer, and take this tab for hanging. So it gets a sign of life unasked.
     else if (this.#silentTicks > 1) this.sayAlive()
   }
 
@@ -69,8 +71,9 @@ export class LeaderSession {
     this.#isClosed = true
     for (const { controller, keyToFinish } of this.#calls.values()) {
       const abort = (): void => controller.abort(new CallerGone())
-      // The follower may have shown this write to its user. `hurry` stores it in the outbox before
-      // the call is aborted.
+      // The follower is gone, but may have shown this write to its user, so the write must not be
+      // lost. `hurry` makes it stop waiting for the owners, and stores it in the outbox. Only then
+      // is the call aborted.
       if (keyToFinish === undefined) abort()
       else
         this.#route.call('hurry', [keyToFinish], { back: async () => undefined }).then(abort, abort)

@@ -112,12 +112,19 @@ export class Leader {
     for (const session of this.#sessions.values()) session.sayAlive()
   }
 
-  /** Another tab says that it leads. Only a write shows which of the two the database obeys. */
+  /**
+   * Call when another tab says that it leads. The database refuses the writes of the tab that was
+   * fenced, so this tab finds out by writing the startup cache again.
+   */
   probeFence(): void {
     this.#savedCacheVersion = ''
     this.#saveStartupCache()
   }
 
+  /**
+   * Is called when the peer has stopped. Unless this leader has stopped it in order to resign, the
+   * peer has ended for all tabs, as after `leave` or `forget`.
+   */
   peerStopped(): void {
     if (this.#isResigning) return
     // Keep the lock until the followers know, or one of them would start the peer again.
@@ -143,13 +150,20 @@ export class Leader {
     void this.stop()
   }
 
+  /**
+   * An idle leader has no timer. So after each step of the protocol, this asks for a tick if the
+   * startup cache has become outdated.
+   */
   #observeSteps(): void {
     const check = (): void => (this.needsTick ? this.#term.wantsTick() : undefined)
     this.engineLink.run.driver.onStepped.add(check)
     check()
   }
 
-  /** Changes whenever the row of the last run has to be stored again. */
+  /**
+   * Changes whenever the startup cache has to be stored again: with the replica id, the ring, the
+   * key that authenticates contexts (`seal`), or the ticket.
+   */
   get #cacheVersion(): string {
     const { engineLink } = this
     const { seal, tickets } = engineLink.run

@@ -46,7 +46,10 @@ interface CallOptions<Back> {
   /** How long the call waits for a leader. */
   readonly timeoutMs?: number | undefined
   readonly bytes?: number
-  /** How long its commit may take, during which the leader has nothing to tell. */
+  /**
+   * How long the leader's commit of this write may take. The leader is silent meanwhile, which must
+   * not count as a lack of progress.
+   */
   readonly commitMs?: number
   /** Returns the callback through which the leader reaches the caller during one attempt. */
   readonly attempt?: () => Back
@@ -58,7 +61,10 @@ interface CallOptions<Back> {
   readonly requestId?: (hasLostLeader: boolean) => string | undefined
   /** Called before the call is sent again. It may change the input. */
   readonly beforeResending?: () => void
-  /** True for a watch. A new leader gets it only when it has answered the repeated writes. */
+  /**
+   * True for a watch. A new leader gets a watch only after it has answered the repeated writes (see
+   * `setRoute`).
+   */
   readonly showsWrites?: boolean
 }
 
@@ -69,9 +75,12 @@ interface OpenCall extends PromiseWithResolvers<unknown> {
   attempts: number
   /** True if a leader went away after it had got the call. */
   hasLostLeader?: boolean
-  /** Wall time of the first attempt, or of the last question that a leader has asked in time. */
+  /**
+   * The wall time of the first attempt. A question of a leader moves it up, unless the call is too
+   * old already (`#isTooOld`).
+   */
   sentMs?: number
-  /** Monotonic time of that question, with the allowance for the commit. */
+  /** The monotonic time of the leader's last question, plus `commitMs`. */
   progressMs?: number
   /** How long the call has waited for a leader, counted in ticks that had none. */
   waitedMs: number
@@ -93,7 +102,9 @@ export class OpenCalls {
     this.#clock = clock
   }
 
-  /** When a request last made progress (`whileAdvancing`). */
+  /**
+   * When a request last made progress. A stopping tab waits for its calls as long as this advances.
+   */
   get progressMs(): number {
     return [...this.#calls].reduce(
       (latest, { progressMs = latest }) => Math.max(latest, progressMs),
@@ -209,8 +220,10 @@ export class OpenCalls {
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {
       const answered = isCurrent() ? await answer?.(question) : undefined
-      // An update that has failed meanwhile must not be written. But a tab that stops leaves its
-      // edits to the peer, also if it runs that peer itself.
+      // The call has failed or has lost its leader meanwhile, so this leader must not write the
+      // answer: an update whose caller was told of a failure must not be stored. The exception is a
+      // tab that has stopped. `CallerGone` tells the peer to finish the edit without its caller,
+      // also if this tab runs that peer itself.
       if (!isCurrent()) throw this.#isClosed ? new CallerGone() : aborted(undefined)
       if (call.options.requestId !== undefined) this.#writeAdvanced(call)
       return answered
@@ -232,7 +245,8 @@ export class OpenCalls {
 
   /** A leader has asked for a part of the write, and has got it. */
   #writeAdvanced(call: OpenCall): void {
-    // After a long halt, the question itself may be old.
+    // If this tab was frozen for long, the question itself may have waited for hours. It then does
+    // not make the write young again.
     if (!this.#isTooOld(call)) call.sentMs = this.#clock.wallMs()
     if (call.options.timeoutMs === undefined) call.waitedMs = 0
     call.progressMs = this.#clock.monotonicMs() + (call.options.commitMs ?? 0)

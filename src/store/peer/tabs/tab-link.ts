@@ -1,7 +1,11 @@
 /**
- * The `EngineLink` (`../service/engine-link.ts`) by which a tab's `Peer` reaches the running peer, whether
- * or not that tab runs it. Calls go to whichever tab leads, and synchronous questions are answered
- * from this tab's copy of the peer's state (`stateCopy`). `tab.direct` is set only in the leader.
+ * The `EngineLink` (`../service/engine-link.ts`) by which a tab's `Peer` reaches the running peer,
+ * whether or not that tab runs it. The tab that runs it is the *leader*, and the others are
+ * *followers*. `Tab` (`tab.ts`) knows which one this tab is at the moment.
+ *
+ * Calls go to whichever tab leads (`carrier.ts`). Synchronous questions, such as `status()`, cannot
+ * wait for another tab, and are answered from this tab's copy of the peer's state (`stateCopy`).
+ * `tab.direct` is the direct channel to the peer, and is set only in the leader.
  */
 import { createRing, type Ring } from '../../../dynamo/core/ring/ring.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -89,7 +93,8 @@ export class TabLink implements EngineLink {
    * Asks the leader to send the events of this name, until one arrives that has no listener here.
    */
   listen(name: string): void {
-    // That event must reach tabs without a leader too, so the tab emits it itself.
+    // `storage:forgotten` must also reach tabs that have no leader any more, so each tab emits that
+    // event itself.
     if (this.#listening.has(name) || name === 'storage:forgotten') return
     this.#listening.add(name)
     const unheard = new AbortController()
@@ -125,9 +130,10 @@ export class TabLink implements EngineLink {
       let reportedByPeer: SyncState | undefined
       let cancelRecheck: (() => void) | undefined
       const refresh = (): void => set(read())
-      // React may draw a snapshot that says 'saving'. The peer may never report so short a state,
-      // and then it does not report its end either. Without this timer, the screen would say
-      // 'saving' for good.
+      // A reader can learn a state from a snapshot, which the subscription never reports. React may
+      // draw a snapshot that says 'saving', for example. If the write ends quickly, the peer
+      // reports neither that state nor its end, and the screen would say 'saving' for good. So
+      // after such a snapshot, this timer reads the state again.
       const recheckLater = (state: SyncState): void => {
         if (tab.direct === undefined || state === reportedByPeer || signal.aborted) return
         cancelRecheck ??= this.clock.schedule(recheckMs, () => {
@@ -197,7 +203,10 @@ export class TabLink implements EngineLink {
     return this.#ring
   }
 
-  /** A follower does not know the size of each partition, so it takes their mean. */
+  /**
+   * Returns what `planChange` needs of the peer. A follower builds that from its copy of the state.
+   * It does not know the size of each partition, so it takes their mean.
+   */
   planner(): PlanDependencies {
     const { direct, stateCopy } = this.#tab
     if (direct !== undefined) return direct.planner()

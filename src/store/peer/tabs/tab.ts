@@ -78,7 +78,10 @@ export interface LinkSetup {
 /** Only the peer of a remembered group has these. */
 interface GroupLinks extends Pick<LinkSetup, 'formerClusters'> {
   setupOf(options: PeerOptions): LinkSetup
-  /** See `checkLink` in `../../support/link-change.ts`. */
+  /**
+   * Makes all tabs read the group's stored record again, in case the group has a new link
+   * (`checkLink` in `../../support/link-change.ts`).
+   */
   check(): Promise<void>
 }
 
@@ -123,8 +126,9 @@ export class Tab implements Relinking {
   readonly id: string
   readonly calls: OpenCalls
   /**
-   * The clock for the code behind this tab's calls. Each read of it counts as a sign that the tab
-   * is alive.
+   * The clock for the code behind this tab's calls. Long work may keep this tab's timers from
+   * firing, but it reads the clock. So each read counts as a sign of life, and the election sends a
+   * heartbeat if one is overdue.
    */
   readonly clock: Clock
   readonly events = new PeerEventEmitter()
@@ -167,7 +171,10 @@ export class Tab implements Relinking {
    * stored yet during that time.
    */
   #firstVisit: FirstVisit | undefined
-  /** Is cleared when the time for a first visit has passed. */
+  /**
+   * Loads the code for a first visit. It is cleared once that code is of no use any more, because
+   * the peer is starting or the link has changed.
+   */
   #loadFirstVisit: LoadFirstVisit | undefined
   #engineLoading: Promise<StartLeader> | undefined
   /** True from a change of the link until this tab reaches a leader again. */
@@ -195,7 +202,8 @@ export class Tab implements Relinking {
     this.join = options.join
     this.#loadFirstVisit = platform.loadFirstVisit
     const { load, links } = platform
-    // The name is computed once, because the next page must get the same name at this point.
+    // The name is computed once, from the options at the tab's start. The next page looks the cache
+    // up at its own start, and must arrive at the same name.
     this.#startupCacheName = digest([platform.version, links === undefined ? options : 'a group'])
     this.#setup = { options, load, formerClusters: links?.formerClusters ?? [] }
     this.#election = new Election({
@@ -221,7 +229,8 @@ export class Tab implements Relinking {
   /** Resolves when there is a copy of the peer's state: the leader's, or that of the last run. */
   start(): Promise<void> {
     const { ticket } = this.options
-    // As the first call, it reaches each leader before any `renewTicket` of this tab does.
+    // The tab offers its `ticket` function to the leader. That is its first call, so it reaches
+    // each leader before any `renewTicket` of this tab does.
     if (typeof ticket === 'function') this.unawaited(offerTickets(this, ticket))
     this.#election.enter()
     this.#startSlowLoadTimer()
@@ -268,14 +277,14 @@ export class Tab implements Relinking {
     read: (reads: EarlyReads) => Promise<Result | undefined>
   ): Promise<Result | undefined> {
     const reads = this.isEarly ? await this.#earlyReads : undefined
-    // The read may wait for a script, and must not keep its caller from a peer that is there by
-    // then.
+    // The read may have to wait for a script. If this tab reaches the peer meanwhile, the race
+    // gives `undefined`, and the caller asks the peer instead.
     return reads && Promise.race([this.headStart.during(read(reads)), this.#firstRoute.promise])
   }
 
   /**
-   * Resolves to true if the engine is slow to arrive. If it is quick, a read had better wait for it
-   * and ask the owners.
+   * Resolves to true if the engine's script is slow to arrive, so that a `get` should answer from
+   * the database. If the script is quick, the read had better wait for it and ask the owners.
    */
   isLoadingSlowly(): Promise<boolean> {
     this.headStart.end()
@@ -380,8 +389,9 @@ export class Tab implements Relinking {
   }
 
   /**
-   * A tab that was frozen or in the back-forward cache has missed `forget`. It must not create the
-   * database again.
+   * Stops this tab if its database is gone. Say that Ada signs out in one tab, which calls
+   * `forget`, while this tab is frozen or in the back-forward cache and hears nothing. When it
+   * wakes and becomes the leader, it must not create her database again.
    */
   async #mustNotBeForgotten(): Promise<void> {
     if (await this.#mayBeStored()) return
@@ -397,7 +407,10 @@ export class Tab implements Relinking {
     )
   }
 
-  /** The state of a peer that this tab knows to have a database. */
+  /**
+   * This tab's copy of the peer's state, if that peer is known to have a database. On a first visit
+   * it has none yet.
+   */
   get #storedState(): PeerStateCopy | undefined {
     return this.#firstVisit === undefined ? this.#stateSource?.stateCopy : undefined
   }
@@ -497,7 +510,8 @@ export class Tab implements Relinking {
         if (!hadState && isStoreError(error)) this.#stopWithError(error)
       }
     )
-    // Events were missed while there was no route.
+    // This tab has missed the events from the time without a leader. This event makes the app read
+    // the members again.
     const self = route.stateCopy.members.find(member => member.self)
     if (self !== undefined) this.events.emit('members:changed', self)
   }
@@ -590,12 +604,14 @@ export class Tab implements Relinking {
    * error is only reported. Otherwise the tab stops.
    */
   async #onStartFailed(error: StoreError): Promise<void> {
-    // A tab that was frozen may find that another tab has given the storage to a newer link.
+    // A tab that was frozen may find that another tab has given the storage to a newer link. If the
+    // check brings that link, the failure is ignored, and the next start uses the new setup.
     if (error.code === 'ERR_STORE_CLUSTER' && this.platform.links !== undefined) {
       await this.platform.links.check()
       if (this.#lastStartedSetup !== this.#setup) return
     }
-    // A database that does not open never answers the early read either.
+    // Whether this tab has something to show is known only when the early read has ended. That is
+    // not awaited if the database does not open, because the read would never end.
     if (error.code !== 'ERR_IDB_CONNECTION_LOST') await this.#earlyReads
     if (this.#stateSource !== undefined && error.retryable) this.#report(error)
     else this.#stopWithError(error)

@@ -1,7 +1,13 @@
 /**
- * A client's side of forwarding (`forwarding-network.ts`): it connects to one server, its
- * *gateway*, and reaches the other members through it. `GatewayChoice` picks that server, and
- * `GatewayTrial` compares a slow one with another. `direct` has the peers with a real connection.
+ * A client's side of forwarding (`forwarding-network.ts`). A client connects to only one server,
+ * its *gateway*, which passes its messages on to the other members, wrapped in *envelopes*. This
+ * file connects the three parts that do this:
+ *
+ * - `GatewayChoice` picks the gateway. Its `review` decides anew whom to dial and whom to drop.
+ * - `ForwardedMembers` has a *session*, a virtual connection, with each member behind the gateway.
+ * - `GatewayTrial` compares a slow gateway with another server.
+ *
+ * `direct` has the peers with a real connection, and `handlers` are the protocol's callbacks.
  */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'
@@ -17,6 +23,7 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
   ringPeer.putTook = ms => trial.putTook(ms)
   return {
     handlers: {
+      // A real connection replaces the session with that member, if there is one.
       connected: peer => {
         members.close(peer)
         members.dialled(peer)
@@ -28,6 +35,7 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
         members.closeAll(peer)
         choice.review()
       },
+      // `partMoved` reports that a part of a large message has got through.
       partMoved: peer => {
         handlers.partMoved(peer)
         members.partMoved(peer)
@@ -46,6 +54,8 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
     disconnect: peer => (direct.has(peer) ? network.disconnect(peer) : members.close(peer)),
     want: peers => choice.want(peers),
     standIn: target => choice.standIn(target),
+    // If a member behind the gateway stops answering, the gateway may be the silent one, so `doubt`
+    // has it checked.
     reachabilityChanged: (peer, isReachable) => {
       if (direct.has(peer)) choice.review()
       else if (!isReachable) choice.doubt()

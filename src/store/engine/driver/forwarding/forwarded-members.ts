@@ -1,11 +1,14 @@
 /**
- * A client's sessions with the members that it has no connection to. Their messages go in
- * *envelopes* through the client's *gateway*, the one server that it is connected to
- * (`forwarding-network.ts`).
+ * A client's sessions with the members that it has no connection to. A *session* is a virtual
+ * connection. Its messages go in *envelopes* through the client's *gateway*, the one server that it
+ * is connected to (`forwarding-network.ts`).
  *
- * The first message opens a session, and waits for the member's handshake (*hello*). A member that
- * the gateway does not reach is dialled at the next attempt, because the gateway may be the one
- * that is cut off, or the member may be of a release that opens no envelopes.
+ * The first message opens a session, and waits for the member's handshake (*hello*). A session that
+ * stays unused is closed.
+ *
+ * If the gateway fails to reach a member, the client dials that member directly at the next
+ * attempt. The member may well be running: the gateway may be the one that is cut off, or the
+ * member may be of an earlier release, which does not understand envelopes.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -130,6 +133,10 @@ export class ForwardedMembers {
     return session
   }
 
+  /**
+   * Sends this client's hello, for the `hellos`-th time. If no answer comes in time, the failure
+   * detector counts that against the gateway, and the hello is repeated or the session given up.
+   */
   #greet(member: PeerId, session: Session, hellos: number): void {
     const { clock, handlers, ringPeer } = this.#dependencies
     const nowMs = clock.monotonicMs()

@@ -2,15 +2,16 @@
  * The network as the protocol sees it: the real one, and sessions between clients and members that
  * a gateway forwards.
  *
- * A client is connected to one server, its *gateway*, however many there are (the paper's load
- * balancer, section 4.5). The other members are distant to it: a session with one opens when the
- * client first sends something there. So a server has sockets only for its share of the
- * clients, and sessions only with those that use its keys. Above this layer, a session is a
- * connection like any other.
+ * However many servers there are, a client is connected to only one of them, its *gateway* (the
+ * paper's load balancer, section 4.5). It reaches each other member by a *session*, a virtual
+ * connection through the gateway, which opens when the client first sends something there. So a
+ * server has sockets only for its share of the clients, and sessions only with the clients that use
+ * its keys. Above this layer, a session is a connection like any other.
  *
- * A peer has one of three *roles* (`role.ts`): client, gateway, or member behind a gateway. This
- * class passes sends to the role, and all forwarded frames, which arrive wrapped in *envelopes*.
- * The rest goes to the real network.
+ * What a peer does for that is its `ForwardingRole` (`role.ts`). A client has one role. A member
+ * has the other, in which it is the gateway of its own clients, and serves the clients of other
+ * gateways. This class passes all sends to the role, and all forwarded frames, which arrive wrapped
+ * in *envelopes*. The rest goes to the real network.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -77,6 +78,9 @@ export class ForwardingNetwork implements JoiningNetwork {
     return (this.#role ?? this.#network).send(peer, lane, encode)
   }
 
+  /**
+   * The protocol names the peers that it wants connections to. A client's role chooses among them.
+   */
   want(peers: readonly WantedPeer[]): void {
     if (!this.#setting.ringPeer.gate.isClient) return this.#network.want(peers)
     this.#wanted = peers
@@ -117,6 +121,10 @@ export class ForwardingNetwork implements JoiningNetwork {
     this.#network.join(addresses)
   }
 
+  /**
+   * Says why a peer or an address cannot be reached. A client does not dial every server, so for
+   * one that it has not tried, the failure of the latest one that it has tried stands in.
+   */
   obstacle(target: string): Obstacle | undefined {
     return (
       this.#network.obstacle?.(target) ??

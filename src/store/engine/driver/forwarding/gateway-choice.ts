@@ -1,12 +1,14 @@
 /**
  * A client's choice of its *gateway*, the server that forwards its messages to the other members
- * (`forwarding-network.ts`), with failover.
+ * (`forwarding-network.ts`), with failover. `review` makes the choice anew after each change, and
+ * tells the network which peers to dial and to stay connected to. There are four cases:
  *
- * Any connected durable member is a gateway, and the client then dials no other. Without one it
- * dials the servers round-robin, two at a time, beside its `join` addresses. If it is connected,
- * but to no gateway, it connects to all members.
- *
- * Beside a gateway that is silent or slow (`gateway-trial.ts`), it dials one other server, the *rival*.
+ * - The client has no connection. It dials the servers round-robin, two at a time, beside its
+ *   `join` addresses.
+ * - It is connected to a server (a durable member). Any such server is a gateway, and the client
+ *   dials no other.
+ * - Its gateway is silent, or slow (`gateway-trial.ts`). It dials one other server, the *rival*.
+ * - It is connected, but only to peers that are no servers. It then connects to all members.
  *
  * `direct` is the set of peers to which the client has a connection of its own.
  */
@@ -74,7 +76,11 @@ export class GatewayChoice {
     else if (gateways.length === 0 || wereAllSilent) this.#rival = undefined
   }
 
-  /** Sessions stay with their gateway, so a silent gateway must go once another answers. */
+  /**
+   * Disconnects from the silent gateways once another gateway answers. A session with a member
+   * stays with the gateway that it was opened through, so its messages would otherwise go on being
+   * lost.
+   */
   #disconnectSilent(gateways: readonly PeerId[], reachable: readonly PeerId[]): void {
     const { clock, network } = this.#dependencies
     if (reachable.length === 0) return
@@ -105,8 +111,9 @@ export class GatewayChoice {
   }
 
   /**
-   * While no gateway answers, each gets a timer that disconnects it. Behind a load balancer, only a
-   * new connection leads to another server.
+   * While no gateway answers, each gets a timer that disconnects it. The client may know only the
+   * address of a load balancer. It then cannot dial a rival, and only a new connection to that
+   * address leads to another server.
    */
   #updateSuspects(gateways: readonly PeerId[], reachable: readonly PeerId[]): void {
     const { network, clock } = this.#dependencies

@@ -74,9 +74,10 @@ export class GatewayTrial {
   }
 
   /**
-   * Pings the gateway, and goes on to the comparison only if the gateway may be at fault. A put
-   * crosses the client's link as often as a ping does, and the gateway's link twice as often. Say
-   * that a put has taken 1,000 ms:
+   * Pings the gateway, and goes on to the comparison only if the gateway may be at fault. A ping
+   * goes from the client to the gateway and back. A put goes on from there to an owner and back, so
+   * it crosses the client's link as often as a ping does, and the gateway's link twice as often.
+   * Say that a put has taken 1,000 ms:
    *
    * - The ping takes over 700 ms. The client's own link is slow, and another server would not help.
    * - The ping takes under 200 ms. The gateway is quick, so the time is lost elsewhere in the ring.

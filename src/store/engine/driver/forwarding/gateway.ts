@@ -76,8 +76,9 @@ export class Gateway {
   }
 
   /**
-   * A request past the client's limits is answered here, so that it takes no bandwidth on the links
-   * between servers.
+   * False if the envelope exceeds the client's rate limits. Such a request is refused here, so that
+   * it takes no bandwidth on the links between servers. Any other frame beyond the limits is
+   * dropped.
    */
   #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
     const { member } = this.#dependencies.ringPeer

@@ -1,17 +1,19 @@
 /**
- * From the first format to the second. Records are encoded anew and keep their dots, so every
- * replica of a key arrives at the same record without asking the others. Key pair, replica id,
- * epoch lease and member records are the same in both formats.
+ * Migrates a storage from the first format to the second. `migration.ts` runs this step. Records
+ * are encoded anew and keep their dots, so every replica of a key arrives at the same record
+ * without asking the others. The key pair, the replica id, the epoch lease and the member records
+ * are the same in both formats.
  *
  * A collection's entry was the plain key `cart:42`, and is now `['cart', '42']`. Nothing in a row
  * tells an entry from a plain key with a colon, so each key that may be an entry is stored under
  * both.
  *
- * Release 0.1.0 opened such a storage without noticing, so some rows may be in the second format
- * already. They stay as they are.
+ * Release 0.1.0 opened such a storage without noticing its format, and wrote to it in the second
+ * format. Those rows stay as they are.
  *
  * A *copy* is the stored row of one key. A *hint* records that another peer still has to get a
- * copy.
+ * copy. A *spare* key holds a second copy of an irreplaceable meta row, such as the `seed` of the
+ * key pair.
  */
 import { Reader, decodeUtf8 } from '../../../../../dynamo/core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../../../../dynamo/core/errors.ts'
@@ -70,19 +72,23 @@ const dropped: readonly Uint8Array[] = [
   // This is the id under which the peer assigns (*mints*) dots to writes. The first format did not
   // count the dots of a copy, so the next run must take a new id.
   mintingIdKey,
-  // The new key of an entry lies in another partition. This row says that the peer has no copies
-  // left to move. Once it is deleted, the next run hands on what it does not own.
+  // This row says that the peer has no copies left to move. That is no longer true, because the new
+  // key of an entry lies in another partition. Without the row, the next run hands on what it does
+  // not own.
   settledRingKey,
-  // These measured an absence by the wall clock. Read as cluster time they could make the peer
-  // discard copies that nobody else has.
+  // These two rows measured the peer's absence by the wall clock, and the second format measures it
+  // in cluster time. Misread in that way, they could make the peer discard copies that nobody else
+  // has.
   contactKey,
   metaKey('discard')
 ]
 
 export const fromFirstFormat: MigrationStep = {
   async *convert(storage) {
-    // Keys of two parts begin with the byte 0xff, and so may an old binary key. That range is
-    // converted first, so that a converted entry which is merged with such a key replaces it.
+    // Keys of two parts begin with the byte 0xff, and so may an old binary key. Such an old key may
+    // thus equal the new key of an entry. The entry's converted row has both merged, and must be
+    // the one that counts. Of two rows with one key the later counts, so the range of 0xff is
+    // converted first.
     const twoPartKeys = rowKey(Uint8Array.of(0xff))
     for (const range of [{ prefix: twoPartKeys }, { prefix: prefixes.row, before: twoPartKeys }])
       for await (const rows of pagesOf(storage, range)) yield convertedCopies(storage, rows)
@@ -121,7 +127,8 @@ async function convertedCopies(
   const underEntryKeys = await intactValues(storage, entryRowKeys, () => undefined)
   for (const [index, { key, row }] of entries.entries()) {
     const record = { context: asCopiedEntry(row.record.context), siblings: row.record.siblings }
-    // What was written under the new key had not seen the old value, so the two are siblings.
+    // The entry's new key may have a record already, as from release 0.1.0. That write had not seen
+    // the old value, so the two become siblings.
     const other =
       readable(decodeRow, underEntryKeys[index]) ?? readable(decodeFirstRow, underEntryKeys[index])
     const merged =
@@ -202,9 +209,10 @@ function readFirstRecord(reader: Reader): StoredRecord {
 }
 
 /**
- * The request gets the id that a caller's id is stored under now, so a write that is retried after
- * the upgrade counts once. There was no cluster time. A delete without one gets its whole grace
- * period from now on.
+ * Reads a sibling of the first format, and fills in what the second has added. Its request id is
+ * converted to the form in which a caller's id is stored today, so a write that is retried after
+ * the upgrade counts once. The first format had no cluster time, so that is 0. A tombstone without
+ * a cluster time gets its whole grace period from now on.
  */
 function readFirstSibling(reader: Reader): Sibling {
   const dot = readDot(atField(reader, 1).message(dotBytesMax))

@@ -115,10 +115,11 @@ class Migration {
   async run(): Promise<void> {
     const storage = this.#storage
     this.#reportProgress(0)
-    // A storage reports lost rows (`recovered`) only until its next write, so a crash during the
-    // migration would hide the loss. The first write therefore deletes the replica's id. A start
-    // that finds no id takes a new one, and forgets that it had received all its partitions
-    // (`storage-state.ts`). So it asks the other owners for their copies again.
+    // The storage has lost rows. It reports that (`recovered`) only until its next write, so a
+    // crash during the migration would hide the loss from the next start. The first write therefore
+    // deletes the replica's id. A start that finds no id takes a new one, and forgets that it had
+    // received all its partitions (`storage-state.ts`). So it asks the other owners for their
+    // copies again.
     if (storage.status().recovered > 0)
       await storage.write([...this.#step.marks(this.#options.description), deletion(replicaIdKey)])
     const isDecided = (await readOrDamaged(storage, decidedKey)) !== undefined
