@@ -1,13 +1,19 @@
 /**
  * One attempt of one back end at one action, which is a command that a device has queued
  * (`README.md`): agree by Paxos on the decision to accept or refuse it, apply it, and write the
- * answer. Any number of back ends may do that at once, and may be killed at any point.
+ * answer. The app defines an action by two functions: `decide` accepts or refuses it, and `apply`
+ * has its effects. Those effects are *steps*, such as sending a mail, and each step's result is
+ * recorded so that a later attempt skips it (`steps.ts`). Any number of back ends may attempt one
+ * action at once, and may be killed at any point. `sender-queue.ts` makes the attempts.
  *
- * The agreed decision names its *runner*, the one back end that may call `apply`. Another one puts
- * its own name there only when the runner has left the group of running back ends, has overrun its
- * time, or has released the action.
+ * The agreed decision names its *runner*, the one back end that may call `apply`. Another back end
+ * puts its own name there only when the runner has left the group of running back ends
+ * (`dependencies.group`), has overrun its time, or has released the action.
  *
  * `complete` is the main path: `#agree`, then `#carryOut`, then `#answer`.
+ *
+ * An action that keeps failing is *stuck*: it is shown to the operator, and is still retried. It
+ * can then be *abandoned*, which ends it with a refusal although some of its steps may be done.
  *
  * An accepted decision may hold *claims*, which are unique names such as a booked seat
  * (`claims.ts`), and may list the claims to release once it is applied.
@@ -163,7 +169,8 @@ export class ActionRun implements Attempt {
     const answer = await this.#carryOut(agreement)
     await beforeAnswer()
     const written = await this.#answer(answer)
-    // The action is done, and what is left of its payloads expires by itself.
+    // Large plans and step results (*payloads*) are not needed once the action has its answer. A
+    // failure to drop them is ignored, because their records expire anyway.
     await dropPayloads(this, agreement.decision).catch(() => undefined)
     return written
   }
@@ -221,9 +228,10 @@ export class ActionRun implements Attempt {
     try {
       retryState.applied = { decision, changed: await this.#apply(decision, steps) }
     } catch (error) {
-      // The model has rejected a write. That ends the action only once it is stuck, because a write
-      // that makes this one valid may still arrive. An action that is partly done, such as one that
-      // has charged a card, stays stuck, because a deploy can still complete it.
+      // A rule of the app's model may have rejected a write, such as a stock below zero. That ends
+      // the action only once it is stuck, because another write, such as one that refills the
+      // stock, may still make the rejected one valid. An action that is partly done, such as one
+      // that has charged a card, stays stuck, because a deploy can still complete it.
       if (this.makesStuck && isRejection(error) && !steps.isPartlyDone)
         return this.#endRejected(error)
       throw error
@@ -231,7 +239,10 @@ export class ActionRun implements Attempt {
     return this.#releaseClaims(retryState.applied)
   }
 
-  /** Lets the others try an action that keeps failing here. They may have what this one lacks. */
+  /**
+   * Gives up the role of runner, so that other back ends try an action that keeps failing here.
+   * They may have what this back end lacks.
+   */
   async release(): Promise<void> {
     // Another back end would repeat a step that has ended here but is not recorded yet.
     if (this.#runner === undefined || this.retryState.unrecorded.size > 0) return
@@ -288,6 +299,8 @@ export class ActionRun implements Attempt {
   #stepsOf(decision: Accepted): Steps {
     const { retryState, attempts } = this
     return new Steps(this.dependencies, {
+      // The decision may have a random salt, which keeps the steps of an action whose id is used
+      // again from being skipped as done (`deciding.ts`).
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
@@ -333,6 +346,10 @@ export class ActionRun implements Attempt {
     return this.#giveUp(ended, refused('abandoned', reason))
   }
 
+  /**
+   * Ends an abandoned action. It will never release the claims that it meant to, so it frees its
+   * exclusive rights to release them, and a later action can take those rights.
+   */
   async #giveUp(decision: Accepted, answer: typeof abandoned): Promise<StoredAnswer> {
     await this.claims.giveUpRights(this.name, decision.claims)
     return { ...answer, changed: [] }
@@ -353,7 +370,7 @@ export class ActionRun implements Attempt {
   }
 
   /**
-   * Stores the answer. It gets its expiry later, when its device has seen it
+   * Stores the answer. The answer gets its expiry later, when its device has seen it
    * (`garbage-collector.ts`).
    */
   async #answer(answer: StoredAnswer): Promise<WrittenAnswer> {

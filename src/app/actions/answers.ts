@@ -5,8 +5,8 @@
  * An answer and the entries that its action has changed arrive by different watches, in either
  * order. Say that Ada's page shows her approval of an expense while that action waits. If the
  * action left the waiting ones as soon as its answer came, the page could show the old, unapproved
- * expense for a moment. So the tab first reads those entries, which brings their live values up to
- * date.
+ * expense for a moment. So the tab first reads those entries, which brings the page's live queries
+ * of them up to date, and only then shows the answer.
  *
  * An answer thus goes through three states: *wanted* (`follow`), *arrived* (`#onEntries`), and
  * *visible* once its changed entries are read (`#readChanges`).

@@ -2,6 +2,9 @@
  * The state and the timeouts of one attempt at an action, which is a command that a device has
  * queued for a back end (`README.md`). Both phases use them: `deciding.ts` accepts or refuses the
  * action, and `action-run.ts` applies its effects.
+ *
+ * The app's `apply` has its effects in *steps*, such as sending a mail. Each step's result is
+ * stored in a *record*, so that a later attempt skips that step.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
@@ -44,9 +47,11 @@ export interface RetryState {
   otherRunner?: { readonly runner: Runner | undefined; readonly sinceMs: number } | undefined
   /** The outcome of `apply`, once it has ended. A later attempt only writes what is missing. */
   applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
-  /** This field and the next two are described at `StepsOptions` in `steps.ts`. */
+  /** The records of steps that have ended here, but that are not stored yet (`steps.ts`). */
   readonly unrecorded: Map<string, string>
+  /** The results of steps that a stored record cannot hold whole, kept for a retry. */
   readonly results: Map<string, CachedResult>
+  /** The keys of the steps' large records, which are dropped when the action is answered. */
   readonly largeRecords: Set<string>
 }
 
@@ -93,9 +98,10 @@ export function factsOf({
 }
 
 /**
- * Rejects if `work` takes too long, or if the peer stops. A function of the app that never returns
- * would otherwise keep its semaphore permit from other users. Once the peer has stopped, no result
- * can be stored, and no timer may keep the process alive.
+ * Rejects if `work` takes too long, or if the peer stops. A back end serves a limited number of
+ * devices at a time, so a function of the app that never returns would otherwise take one of those
+ * places for ever. Once the peer has stopped, no result can be stored, and no timer may keep the
+ * process alive.
  */
 export async function withTimeout<Result>(
   { environment, signal }: Pick<RunDependencies, 'environment' | 'signal'>,

@@ -55,8 +55,9 @@ export class BackEndGroup<Extra extends object = object> {
     this.#own = peer.presence(roomName)
     this.#state = { id: this.id, isStopping: false }
     this.publish({})
-    // A presence handle lists its own state at once. A second handle lists only what the host has
-    // confirmed.
+    // A presence handle lists its own state at once, even if the host has never heard of it. So the
+    // room is read through a second handle, which lists this back end only once the host has
+    // confirmed it. That tells whether this back end is in contact with the host.
     const observer = peer.presence<MemberState>(roomName)
     const unsubscribes = [
       this.#own.subscribe(() => undefined),
@@ -98,7 +99,7 @@ export class BackEndGroup<Extra extends object = object> {
     )
   }
 
-  /** The time until a back end counts as gone, which is `Infinity` while it is here. */
+  /** The time until a back end counts as gone, which is `Infinity` while it is in the room. */
   goneInMs(id: string): number {
     if (this.#present.has(id)) return Infinity
     const nowMs = this.#dependencies.environment.monotonicMs()

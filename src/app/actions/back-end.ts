@@ -2,12 +2,17 @@
  * The consumer of actions, the commands that devices queue for a back end (`README.md`). It keeps a
  * FIFO queue for each device that has work, and fills the queues from three kinds of change feed:
  *
- * The *inboxes* have each device's actions. The list `begun` has *copies* of the actions in
- * progress, as intent records (`sender-queue.ts`). The list `stuck` has the actions that keep
- * failing, and the operator's orders to retry or abandon them.
+ * - The *inboxes* have each device's actions.
+ * - The list `begun` has *copies* of the actions in progress. A device can take an action out of
+ *   its inbox at any time, and the copy lets the back ends finish one that is half done.
+ * - The list `stuck` has the actions that keep failing, and the operator's orders to retry or
+ *   abandon them.
  *
  * A *sender* is one user on one device. Several back ends form a *group*, and share the senders
  * among themselves (`back-end-group.ts`).
+ *
+ * Each queue works through its own actions (`sender-queue.ts`). The *collector* later cleans up the
+ * inboxes and answers of finished actions (`garbage-collector.ts`).
  */
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -241,7 +246,8 @@ export class BackEnd implements ActionServer {
   }
 
   async #drain(sender: string, queue: SenderQueue): Promise<void> {
-    // A page of the feed may come between the end of `drain` and this line.
+    // A feed may add work after `drain` has found the queue empty, and before this function goes
+    // on. So the loop checks again before the queue is dropped.
     while (!queue.isIdle && !this.#stopping.signal.aborted) await queue.drain()
     this.#queues.delete(sender)
     this.#collector.onDrained(sender)

@@ -8,8 +8,11 @@
  * its decision lists the claim. Decisions expire, so the claims of an accepted action are also
  * written to a key without an expiry.
  *
- * A release is a further key without an expiry. Emptying the claim would not do: a back end that
- * has stalled in `decide` could wake up, and take the claim again for the action that has lost it.
+ * A later action, such as a cancellation, can *release* a claim. That writes a further key without
+ * an expiry, which says that this holder has lost this claim. Emptying the register would not do.
+ * Say that two back ends run `decide` for Ada's booking, and one of them stalls. The booking is
+ * accepted, and later cancelled. The stalled back end then wakes up, finds the register empty, and
+ * takes the seat again for the cancelled booking.
  *
  * Only one action may release a holder's claim. Say that two actions cancel Ada's booking, and Ben
  * books the seat after the first: the slower one would erase his booking. So an action must first
@@ -51,12 +54,14 @@ export class Claims {
 
   /**
    * True if `action` holds the claim now. Nobody takes it away while `action` is undecided: a rival
-   * that has waited too long first has it refused (`#stillHolds`).
+   * action that has waited too long must first get a refusal agreed as the decision of `action`
+   * (`#stillHolds`).
    */
   async take(claim: string, action: string): Promise<boolean> {
     const { peer, signal } = this.#dependencies
     // A modified client can send an accepted action's id again after its decision has expired. That
-    // action still holds its claims, so an id whose claims are stored for good gets none.
+    // action still holds its claims, so its repetition would be told that it has won them.
+    // Therefore an id whose claims `keep` has stored gets none.
     const kept = peer.get(keptClaimsKey(action), { ...majorityOf(peer).read, signal })
     const [{ values }, isHeld] = await Promise.all([kept, this.#take(claim, action)])
     return isHeld && values.length === 0
@@ -130,8 +135,9 @@ export class Claims {
       if (answers.length > 0 || environment.monotonicMs() >= deadlineMs) break
       await pause(environment, jitteredBackoffMs(environment, poll, polling), signal)
     }
-    // This reads the holder's decision. If it has none yet, it is refused here, or it could later
-    // be accepted with a claim that it has lost.
+    // This reads the holder's decision. If the holder has none yet, a refusal is agreed for it
+    // here. Otherwise the holder could be accepted later, with a claim that the caller has taken
+    // from it meanwhile.
     const decision = await new Proposer<Decision>(
       this.#dependencies,
       decisionKey(holder),

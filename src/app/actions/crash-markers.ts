@@ -1,8 +1,10 @@
 /**
- * Detects a poison message. The input of an action can make the app's `decide` end its process, or
- * keep it busy until it is killed. The next back end would take the same action and end too, and no
- * user would get an answer. A count in memory does not survive that, so a back end writes a marker
- * before it calls `decide`, and deletes it afterwards.
+ * Detects a poison message. An action is a request that a device has queued, and a back end calls
+ * the app's function `decide` to accept or refuse it. The action's input can make `decide` end the
+ * process, or keep it busy until it is killed. The next back end would take the same action and end
+ * too, and no user would get an answer. A count in memory does not survive that, so a back end
+ * writes a marker before it calls `decide`, and deletes it afterwards. The markers that are left
+ * over count the crashes.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { crashMarkersKey } from '../keys/action-keys.ts'
@@ -10,6 +12,7 @@ import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 
 /**
  * Markers cost three requests, so they begin only after an action has taken this many Paxos rounds.
+ * Each attempt to agree on its decision takes a round, so many rounds mean many failed attempts.
  */
 export const roundsWithoutMarkers = 3
 const markersMax = 5

@@ -43,6 +43,8 @@ const failedRefusal = refused('failed', 'The server has failed at this. Nothing 
 export async function decide(attempt: Attempt, rounds: number): Promise<Decision> {
   const { dependencies, action, retryState } = attempt
   const { definitions, environment } = dependencies
+  // The first two refusals keep an action from running twice. Its records may have expired, or
+  // (`lost`) the device has seen an answer that a restore from a backup has since lost.
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
   if (action.lost !== undefined) return refused('abandoned', lostReason)
@@ -84,8 +86,9 @@ function hasWaitedForDefinition({ dependencies: { environment }, retryState }: A
 /**
  * True if an action that this one retries has been accepted. Say Ada's action is refused, and she
  * tries it again. Then the servers are restored to a backup that has the first action and not its
- * refusal, so both would be decided. The first one is therefore refused once more, unless it has
- * been accepted meanwhile.
+ * refusal, so both would be decided, and her request might be carried out twice. A refusal is
+ * therefore agreed for the first action once more. If that finds it accepted meanwhile, the caller
+ * refuses the retry.
  */
 async function isEarlierTryAccepted({
   dependencies,
@@ -196,9 +199,12 @@ async function callDecide(attempt: Attempt, definition: ActionDefinition): Promi
  * Returns the action's name for its decision. An action's id has the time of its sending. If that
  * time is far from now, a random salt is added, which goes into the request ids of its steps.
  *
- * A modified client can send an id again after its records have expired. The entries may still
- * remember the request ids of the first run, and would skip the second run's steps as duplicates.
- * The two runs are too far apart to be both near the id's time, so at least one gets a salt.
+ * A modified client can send an id again after its records have expired. That is a new action, and
+ * it is run again. But a step, such as an update of a counter, has a request id that is derived
+ * from the action's id. The counter may still remember that request id from the first run, and
+ * would skip the update as a duplicate. The two runs are at least `actionRecordMsMax` apart, so
+ * they cannot both be within half of that from the id's time. At least one gets a salt, and so
+ * their request ids differ.
  */
 function nameOf({
   action: { id, name },

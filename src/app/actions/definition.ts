@@ -8,7 +8,10 @@ import type { Collection } from '../../store/api/collections.ts'
 import { kindOf } from '../../store/support/text.ts'
 import type { StartingJobs } from './job-starts.ts'
 
-/** Next.js loads the package several times, so an app's rules may refuse with another copy. */
+/**
+ * Marks a `Refusal`. Next.js loads the package several times, so an app's refusal may be an
+ * instance of another copy of the class, which `instanceof` would miss.
+ */
 const refusalMark = /* @__PURE__ */ Symbol.for('dynamesh.refusal')
 
 /** What `refuse` returns. */
@@ -174,7 +177,10 @@ export function refuse(reason: string): Refusal {
   return new Refusal(reason)
 }
 
-/** A map, so that an action with the name `constructor` finds nothing. */
+/**
+ * Validates the definitions, and returns them as a map. In a plain object, an action with the name
+ * `constructor` would find an inherited property.
+ */
 export function checkedDefinitions(
   definitions: ActionDefinitions
 ): ReadonlyMap<string, ActionDefinition> {

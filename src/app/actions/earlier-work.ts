@@ -1,11 +1,19 @@
 /**
  * Causal ordering on a device: finds the unsent work that an action must not overtake. For example,
- * "submit report" must arrive after the report's text and photos.
+ * "submit report" must arrive after the report's text and photos. `page.ts` and `inbox.ts` call
+ * this file when the app sends an action.
  *
  * The outbox does the waiting (`store/sync/outbox/dependent-writes.ts`), but knows only its own
- * writes. Other work is in *parts* (`DevicePart`), the components with a buffer of their own. A
- * document's buffer is flushed into the outbox. A part with a durable queue, such as file uploads,
- * is named in the action as a dependency.
+ * writes. Other unsent work is in *parts* (`DevicePart`), the components with a buffer of their
+ * own. Each part has a `kind`, such as `'file'`. There are two sorts:
+ * - A part without a `name` has its work only in this tab's memory, such as a document with typed
+ *   text. It is asked to *hand over* that work, which means to flush it into the outbox.
+ * - A part with a `name` has a durable queue, such as file uploads. Its kind is stored in the
+ *   action, and the outbox holds the action back until the part has sent its work.
+ *
+ * So an action stores a list of what it waits for. Besides plain kinds, that list can have strings
+ * with a prefix from `awaited`: `inTab` for a part that has not finished its hand-over in time, and
+ * `founding` for the creation of a team.
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -38,7 +46,8 @@ export class EarlierWork {
 
   /**
    * Resolves when the work that only this tab has, such as typed text, is in the outbox. If a part
-   * of the app's own takes longer, it resolves to what the action must wait for.
+   * of the app's own takes longer, this resolves earlier, with that part's kind, so that the action
+   * is stored and goes on waiting for the part.
    */
   async handedOver(signal: AbortSignal): Promise<readonly string[]> {
     // A part has a `name` only if a store keeps its work through reloads.
@@ -56,7 +65,10 @@ export class EarlierWork {
     return [...new Set(Array.from(pending, ({ kind }) => awaited.inTab + kind))]
   }
 
-  /** Returns one of these kinds for which this tab has opened no part, if there is any. */
+  /**
+   * Returns one of these kinds for which this tab has opened no part, if there is any. The strings
+   * with a prefix from `awaited` are skipped, because they name no part that the app has to open.
+   */
   notOpen(kinds: readonly string[]): string | undefined {
     const isOfPart = (kind: string): boolean =>
       Object.values(awaited).every(prefix => !kind.startsWith(prefix))
@@ -76,10 +88,13 @@ export class EarlierWork {
 }
 
 /**
- * Offline, Ada creates a team and adds a report to it. If she has lost another team meanwhile, her
- * next ticket lacks the new one until its creation is answered, and the report is refused for that
- * moment (`teams/README.md`). So her "submit" waits for the team creations among these earlier
- * actions.
+ * Returns what a new action must wait for because some of the `earlier` actions create (*found*) a
+ * team.
+ *
+ * Offline, Ada creates a team, adds a report to it, and sends the action "submit". Suppose that she
+ * was removed from another team meanwhile. Her next ticket then lacks the new team too, until its
+ * creation is answered (`teams/README.md`). For that moment her report is refused, and "submit"
+ * would arrive without it. So "submit" waits for the creation.
  */
 export function foundingsAmong(
   earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]

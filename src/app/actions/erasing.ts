@@ -35,6 +35,10 @@ interface Dependencies {
 /** How long to wait for an action that has begun, and how often to poll. */
 const drainMs = { timeout: 90_000, poll: 200 }
 
+/**
+ * Counts the user's actions that keep failing. The list also has the operator's orders to retry or
+ * abandon them, whose items contain a slash.
+ */
 export async function stuckActionsOf(dependencies: Dependencies, user: string): Promise<number> {
   return (await itemsOf(dependencies, stuckList, user)).filter(item => !item.includes('/')).length
 }
@@ -48,6 +52,7 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
     for (const item of await itemsOf(dependencies, list, user))
       await peer.delete([list, item], null, forced)
   }
+  // The inboxes (her devices' queues of actions) go first, so that no further action begins.
   for (const scope of inboxScopes) await eraseItems(inboxList(scope))
   await awaitBegunActions(dependencies, user)
   for (const list of [begunList, stuckList]) await eraseItems(list)
@@ -59,8 +64,9 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
 }
 
 /**
- * Waits for the user's actions that have begun, since an order that is half paid should be
- * completed. It does not wait for a device with a stuck action, which may never complete.
+ * Waits for the user's actions that have begun, since an action that is half done, such as a
+ * purchase that has charged her card, should be completed. It does not wait for a device with a
+ * stuck action, which may never complete.
  */
 async function awaitBegunActions(dependencies: Dependencies, user: string): Promise<void> {
   const deadlineMs = realEnvironment.monotonicMs() + drainMs.timeout

@@ -1,16 +1,20 @@
 /**
- * Garbage collection of answered actions: sets the expiry of answers, and compacts inboxes. An
- * *inbox* is the queue of one device (the *sender*), and an *answer* is the stored result of an
- * action. A sender's *primary* is the back end whose shard it is in.
+ * Garbage collection of answered actions, which runs in every back end. An *inbox* is the queue of
+ * actions of one device (the *sender*), and an *answer* is the stored result of an action. The back
+ * ends share the senders among themselves, and a sender's *primary* is the one that serves it
+ * first.
  *
- * An answer has no expiry while its action is in the inbox, so a device that returns after months
- * still finds it. A device shows that it has seen an answer by removing the action, and the answer
- * then gets its expiry. If the device has left, its answered actions are replaced by stubs
- * (`inbox-value.ts`), so that no later start reads their inputs.
+ * There are two jobs:
+ * 1. Expiring answers. An answer has no expiry while its action is in the inbox, so a device that
+ *    returns after months still finds it. A device shows that it has seen an answer by removing the
+ *    action, and the answer then gets its expiry (`#expireSeen`).
+ * 2. Compacting inboxes. A device may go offline and leave its answered actions in the inbox. Every
+ *    back end reads all inboxes when it starts, so those actions are replaced by *stubs*, which are
+ *    actions without their inputs (`#replaceByStubs`). The device still shows a refused action with
+ *    its input, so that input is first moved into the answer, as its field `moved`.
  *
- * Each change of a sender's inbox or answers schedules one *cleanup* for that sender. It expires
- * the answers that the device has seen. Once the inbox has been quiet for a while, it also writes
- * the stubs, which are actions without their inputs.
+ * Each change of a sender's inbox or answers schedules one *cleanup* for that sender. It always
+ * does the first job, and does the second once the inbox has been quiet for a while.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
@@ -40,7 +44,7 @@ interface Cleanup {
   postponements: number
   /** The ids that have left the inbox. */
   readonly removed: Set<string>
-  /** The answers of this back end, which it can rewrite without a read. */
+  /** The answers that this back end has written, which it can rewrite without a read. */
   readonly written: Map<string, WrittenAnswer>
   /** Cancels the timer, while the cleanup is scheduled. */
   cancel: (() => void) | undefined
@@ -57,15 +61,18 @@ const waitMs = { primary: 3000, secondary: 20_000, retry: 30_000 } as const
 const postponementsMax = 5
 const writesAtOnce = 8
 /**
- * How long a device retains the write of its inbox, to send it again if the servers lose it. Stubs
- * would replace that write, and end its retention. After a restore, that write is all that is left
- * of a refused action, so an inbox with one gets no stubs within this time.
+ * How long a device retains the write of its inbox, to send it again if the servers lose it.
+ *
+ * Say that Ada's action is refused, and the servers are then restored from a backup that is older
+ * than the action. She gets the action and its input back only because her device sends that write
+ * again. Stubs would have replaced the write, and so ended its retention. So an inbox with a
+ * refused action gets no stubs within this time.
  */
 const retainedMs = tombstoneGraceMsDefault / 2
 
 export class GarbageCollector {
   readonly #dependencies: GarbageCollectorDependencies
-  /** The ids in each inbox that has any. */
+  /** By sender, the ids of the actions in its inbox. An empty inbox has no entry. */
   readonly #inboxIds = new Map<string, ReadonlySet<string>>()
   readonly #cleanups = new Map<string, Cleanup>()
   #isStopping = false
@@ -106,8 +113,9 @@ export class GarbageCollector {
   }
 
   /**
-   * Expires the answers that devices have seen, since no other back end knows which those are. The
-   * stubs are left to the next back end.
+   * At a stop, expires the answers that devices have seen. A later back end could not do that,
+   * since only this one has watched their actions leave the inboxes. The stubs can be left to the
+   * next back end, which finds the answered actions still in the inboxes.
    */
   async stop(): Promise<void> {
     this.#isStopping = true
@@ -224,6 +232,8 @@ export class GarbageCollector {
     const isYoung = environment.wallMs() - inbox.writtenMs < retainedMs
     const mustKeepRefusals = isYoung && answered.some(({ isMoving }) => isMoving)
     const areAllAnswered = inbox.actions.every(({ id, stub }) => stub !== undefined || read.has(id))
+    // An inbox is not whole if a modified client has written more actions than a back end reads.
+    // Stubs for the first ones would then overwrite the rest.
     const mayCompact =
       inbox.isWhole &&
       areAllAnswered &&
@@ -266,6 +276,7 @@ interface AnsweredAction {
   readonly moved: StoredAnswer['moved']
   /** True for a refused action that is no stub yet, so its input has still to move. */
   readonly isMoving: boolean
+  /** True if the stored answer has an expiry. */
   readonly isExpiring: boolean
 }
 
@@ -297,7 +308,10 @@ function answerIn({ values, context }: RangeEntry): WrittenAnswer {
   return { answer: answers.find(({ moved }) => moved) ?? (answers[0] as StoredAnswer), context }
 }
 
-/** The answers of a device hold no more inputs than its inbox could. */
+/**
+ * True if these inputs together would fit into one inbox. A device may not store more through its
+ * answers than through its inbox.
+ */
 function fitInInbox(inputs: readonly unknown[]): boolean {
   try {
     return anyJson.encode(inputs).length <= actionsBytesMax

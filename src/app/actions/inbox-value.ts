@@ -34,7 +34,10 @@ export interface InboxValue {
   readonly actions: List
   /** False if a modified client has written more than that. */
   readonly isWhole: boolean
-  /** After this time, an action that has no decision may have been done all the same. */
+  /**
+   * After this time, an action may have been carried out although no decision on it is stored any
+   * more. That happens only to an inbox of release 0.3.0, so for any other this is `Infinity`.
+   */
   readonly forgottenAfterMs: number
   /**
    * When the inbox was written. The device can make that earlier than its server's clock, but not
@@ -55,9 +58,10 @@ const codecEndingIn = (mark: object): Codec<List> => ({
 export const pageCodec: Codec<List> = codecEndingIn(pageMark)
 /**
  * The codec for a write that only removes actions. It adds a marker that makes a full server accept
- * the write. The marker is needed because even such a write can make the stored record grow. If the
- * server refused it, an admin's next action, which may remove something from a team, would wait
- * behind it.
+ * the write. A server is *full* when its disk is nearly used up, and then refuses writes that make
+ * a record grow, as even a removal of actions can. Say that an admin wants to free space by an
+ * action that removes something from a team. If the server refused the earlier write of her inbox,
+ * that action would wait behind it.
  */
 export const removalCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
 
@@ -72,6 +76,8 @@ export function stubsOf(list: List): Uint8Array {
  * refusal that Ada dismisses offline would come back.
  */
 export function mergedInbox(lists: readonly List[]): List {
+  // These are the lists that the device has written. A stub's field `stub` says who wrote the list
+  // that it is in.
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
   // After a restore, the device writes its `lost` actions as a further sibling, which has nothing
   // else. That list goes last. Of two elements with the same id, `inOrder` keeps the later one, so
@@ -79,7 +85,8 @@ export function mergedInbox(lists: readonly List[]): List {
   const lost = ofPages.filter(isAllLost)
   const others = ofPages.filter(list => !isAllLost(list))
   const merged = inOrder([...(others.length > 0 ? others : lists), ...lost])
-  // An older value may still have an action that has been tried again since.
+  // A retry is a new action, which names the refused ones that it replaces in `retries`. An older
+  // sibling may still have one of those.
   const retried = new Set(merged.flatMap(({ retries = [] }) => retries))
   return merged.filter(({ id }) => !retried.has(id))
 }
@@ -97,7 +104,8 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
     if (bytes > valueBytesMax) return []
     const { list, isMarked } = decoded(value)
     const hasWaitingAction = list.some(({ isBlocked, waitsFor }) => isBlocked ?? waitsFor)
-    // A value that was imported from the device's backup has a dot that derives from its request
+    // This detects a value that a server has imported from a backup of the device, instead of
+    // getting it from the device's outbox. Such an import derives the write's dot from its request
     // id.
     const isRestored =
       hasWaitingAction && dot === formatDot(backupDot(peerId as PeerId, requestId as RequestId))

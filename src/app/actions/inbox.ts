@@ -5,7 +5,9 @@
  *
  * An action may depend on earlier work of the device, such as a photo that is still being uploaded.
  * Its `waitsFor` then names the kinds of that work, such as `'file'`, and the outbox holds the
- * inbox's write back until that work is sent (`earlier-work.ts`).
+ * inbox's write back until that work is sent (`earlier-work.ts`). An action can also reach the
+ * servers ahead of that work, as when a backup of the device is imported. It is then *blocked*:
+ * back ends leave it alone until the device calls `unblock`.
  *
  * Each write has the whole entry, so additions are batched. The first `add` opens a batch, and
  * later ones join it until the previous batch has finished its *flush*: the wait until work that
@@ -91,8 +93,9 @@ export class Inbox {
   }
 
   /**
-   * Writes the inbox again once the device is online. The outbox sends that write behind the work
-   * that the blocked actions wait for, and so back ends may run them.
+   * Writes the inbox again once the device is online. The new value has no action marked as
+   * blocked. That is safe, because the outbox sends this write only after the work that those
+   * actions wait for.
    */
   async unblock(): Promise<void> {
     const isConnected = (state: SyncState): boolean =>
@@ -161,12 +164,18 @@ export class Inbox {
 
 export const isBlocked = (action: StoredAction): boolean => action.isBlocked === true
 const waitsForEarlierWork = ({ waitsFor }: StoredAction): boolean => waitsFor !== undefined
-/** A blocked action has reached the server ahead of its work, so it must go on waiting. */
+/**
+ * True if the action has waited in the outbox for its earlier work. A blocked action has not: it
+ * has reached the server ahead of that work, so it must keep its `waitsFor`.
+ */
 const hasWaited = (action: StoredAction): boolean =>
   waitsForEarlierWork(action) && !isBlocked(action)
 const withoutWait = ({ waitsFor: _kinds, ...action }: StoredAction): StoredAction => action
 
-/** An upload can take an hour, so no call waits for the acknowledgement of a write behind it. */
+/**
+ * If an action waits for earlier work, the write resolves once it is saved on the device. That work
+ * may be an upload of an hour, and no call should wait so long for the server's acknowledgement.
+ */
 function optionsFor(list: List): { readonly until: 'saved here' } | undefined {
   return list.some(waitsForEarlierWork) ? { until: 'saved here' } : undefined
 }

@@ -1,9 +1,11 @@
 /**
- * The port through which an action starts a background job. `../jobs/` imports this folder, so it
- * cannot be imported here, and registers its `startJob` on the peer instead. The app's function for
- * an action, a hook or a job is run again after a failure or a crash, and each such repetition is a
- * *later run*. A *step* is a call in that function whose effect a later run does not repeat
- * (`steps.ts`).
+ * The port through which an action starts a background job. `../jobs/` imports this folder, so an
+ * import in the other direction would be a cycle. Instead, `../jobs/` registers its `startJob` on
+ * the peer, and this folder looks it up there.
+ *
+ * The app's function for an action, a hook or a job is run again after a failure or a crash, and
+ * each such repetition is a *later run*. A *step* is a call in that function whose effect a later
+ * run does not repeat (`steps.ts`).
  */
 import { hooksOf, type PeerHooks } from '../../store/extension/hooks.ts'
 import type { Peer } from '../../store/api/peer.ts'

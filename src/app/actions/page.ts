@@ -7,6 +7,10 @@
  * Each change of the inbox or of the answers runs `#update`, which computes the whole shown state
  * again. An action without an answer is *waiting*, and a refused one stays until it is dismissed or
  * retried.
+ *
+ * The servers may have an action ahead of the work that it depends on, as after the import of a
+ * device's backup. Such an action is *blocked*: back ends leave it alone until this class writes
+ * the inbox again (`#unblock`).
  */
 import type { Milestones } from '../../store/extension/policy.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -159,9 +163,9 @@ export class PageActions implements Actions {
       replaces === undefined
         ? newId(this.#newestActionMs, this.#environment.randomBytes(8))
         : retryIdOf(replaces)
-    // An action that removes something from a team gets a marker in its id, so that a full server
-    // still stores it. The marker replaces the dash and the first six random digits, so the id
-    // keeps its format.
+    // An action that removes something from a team gets a marker in its id, so that a server whose
+    // disk is nearly full still stores it, since such an action frees space. The marker replaces
+    // the dash and the first six random digits, so the id keeps its format.
     return isRemoval(name, input) ? plainId.replace(/-.{6}/, removalMark) : plainId
   }
 
@@ -170,8 +174,9 @@ export class PageActions implements Actions {
    * does: the creations of teams, and unsent work such as files.
    */
   #earlierWorkOf(name: string, waitsForFiles: boolean): string[] {
-    // A team creation that is still being stored is left out, because it would share its write
-    // with the new action.
+    // A team creation that is still being stored is left out. It would share one write of the inbox
+    // with the new action, and that write would then wait for the answer to an action inside
+    // itself.
     const stored = this.#state.waiting.filter(each => !this.#sending.has(each.id))
     return [
       ...(name === teamsActionName ? [] : foundingsAmong(stored)),
@@ -207,7 +212,10 @@ export class PageActions implements Actions {
     }
   }
 
-  /** A thousand sends of one task end together, and need one update. */
+  /**
+   * Schedules one `#update` for all calls in this turn of the event loop. A thousand sends that
+   * share a write also end together, and need only one.
+   */
   #updateSoon(): void {
     if (this.#isUpdateDue) return
     this.#isUpdateDue = true
@@ -260,14 +268,18 @@ export class PageActions implements Actions {
     const hasBlocked = (): boolean => this.#inbox.live.snapshot().value?.some(isBlocked) === true
     this.#isUnblocking = true
     while (hasBlocked() && !this.#signal.aborted) {
-      // The state has the inbox's errors, and an action that stays blocked has lost nothing.
+      // A failure can be ignored here. The shown state reports the inbox's errors already, and a
+      // blocked action just waits for the next attempt.
       await this.#inbox.unblock().catch(() => undefined)
       if (hasBlocked()) await pause(this.#environment, retryMs, this.#signal)
     }
     this.#isUnblocking = false
   }
 
-  /** Actions run in order, so only the first can block the others. */
+  /**
+   * Returns an error if a back end has reported that the first waiting action keeps failing, or
+   * that it does not know its name. Actions run in order, so only the first can hold up the others.
+   */
   #blockingErrorOf(first: StoredAction | undefined): StoreError | undefined {
     if (first === undefined) return undefined
     const { id } = first
@@ -344,9 +356,10 @@ export class PageActions implements Actions {
         this.#isRemoving = false
         if (this.#inbox.live.snapshot().value !== stored) this.#update()
       },
-      // Accepted actions do no harm in the inbox, and the next answer brings another attempt to
-      // remove them. But the rollback of a refused write changes the inbox, which also brings an
-      // attempt. A full server would refuse that again at once, so after `ERR_QUOTA` this pauses.
+      // The removal has failed. Accepted actions do no harm in the inbox, and the next `#update`
+      // tries again. But that may come at once: when a server whose disk is full refuses the write,
+      // the device rolls it back, which changes the inbox and so runs `#update`. The pause after
+      // `ERR_QUOTA` keeps that from becoming a busy loop.
       async (error: unknown) => {
         if (isStoreError(error) && error.code === 'ERR_QUOTA')
           await pause(this.#environment, retryMs, this.#signal)

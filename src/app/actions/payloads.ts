@@ -2,9 +2,11 @@
  * Drops the large payloads of an action that has its answer: the plan that `decide` returned, and
  * the results of the steps of `apply`.
  *
- * An action's records stay for 60 days and count in no quota, so a user who sends documents by
- * actions could otherwise store any amount. The records themselves must stay: they keep a stalled
- * back end from running the action again.
+ * An action is a request that the app's server decides and then applies, and its stored *records*
+ * are the decision and the result of each step. They stay for 60 days and count in no quota, so a
+ * user who sends documents by actions could otherwise store any amount. Only the payloads go. The
+ * records themselves must stay, because a back end that has stalled in the middle of the action may
+ * wake up, and must find that the action and its steps are done.
  */
 import { majorityOf, Proposer } from '../agree/paxos.ts'
 import { decisionKey } from '../keys/action-keys.ts'

@@ -15,6 +15,10 @@
  * until the runner has answered, left the group, overrun its time, or released the action.
  *
  * `drain` is the main loop, and `#serve` is one pass of it.
+ *
+ * A back end serves a limited number of devices at a time, so each pass holds a *permit* of a
+ * semaphore. The semaphore also has a limit for each action name (`fair-semaphore.ts`). An action
+ * that keeps failing is reported to the operator as *stuck*, and is still retried.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -45,8 +49,9 @@ interface BatchCopy {
   readonly actions: readonly StoredAction[]
   readonly context: Context
   /**
-   * True if this back end wrote the copy, and had it acknowledged. A feed also shows unacknowledged
-   * writes.
+   * True if this back end wrote the copy, and had it acknowledged. A copy that is only known from
+   * the feed may be an unacknowledged write, which can still get lost. So this back end writes its
+   * own copy before it runs those actions.
    */
   readonly isOwn: boolean
 }
@@ -104,8 +109,8 @@ export class SenderQueue {
 
   /**
    * Returns the unanswered actions. Those that have begun come first, whatever the device puts in
-   * front of them. The list ends before the first blocked action, whose earlier work the servers
-   * may lack (`stored.ts`).
+   * front of them. The list ends before the first *blocked* action, which must not run yet because
+   * the servers may lack the writes or files that it depends on (`stored.ts`).
    */
   waiting(): readonly StoredAction[] {
     const begun = this.#unanswered(
@@ -272,8 +277,9 @@ export class SenderQueue {
       if (!run.hasBegun && !this.#mayBegin(permit, run)) return
       next = runOf(batch[at])
       this.#running = run
-      // After a crash, no action is decided ahead of the previous answer, because its `decide` may
-      // have been the cause.
+      // `next` is decided early only if no earlier attempt at this batch is known. Otherwise a back
+      // end may have crashed in the `decide` of `next`, and another such crash would again keep
+      // `run` from getting its answer.
       const outcome = await this.#complete(permit, run, isNew ? next : undefined)
       this.#running = undefined
       if (outcome === 'run by another') {
@@ -303,9 +309,10 @@ export class SenderQueue {
    * segment of the backup serves both waits. The `decide` of `next` still sees all effects of
    * `run`.
    *
-   * Both waits protect a restore from the continuous backup, if there is one. Otherwise a device
-   * could hold an answer whose effects the restore has lost, or a mail could name an invoice that
-   * the restored back end decides anew.
+   * Both waits matter if the servers are later restored from that backup. Without the first, a
+   * device could hold an answer whose effects the restore has lost. Without the second, `apply`
+   * could mail an invoice number that `decide` has picked, and after the restore `decide` would
+   * pick another.
    */
   async #complete(
     permit: Permit,
@@ -323,7 +330,8 @@ export class SenderQueue {
         await pause(environment, lingerMs, decided.signal)
       })
     } catch (error) {
-      // The next attempt must not call `decide` beside this one.
+      // The `decide` of `next` may still be running. It is awaited, so that the next attempt does
+      // not call it a second time concurrently.
       await deciding
       throw error
     }

@@ -1,6 +1,8 @@
 /**
  * Serialises the result of a step of an action or a job, so that a later run can replay it and gets
- * the same value.
+ * the same value. A *step* is a call in the app's function that must not be repeated, such as
+ * sending a mail. When the function is run again after a failure, the step returns its stored
+ * result (its *record*) instead.
  *
  * A result that is JSON is stored as `result`. Any other is stored as `exact`, a tagged encoding,
  * and `result` then has what `JSON.stringify` makes of it. A record that 0.4.0 has stored has only
@@ -14,7 +16,10 @@ import { stepBytesMax } from '../../dynamo/core/limits.ts'
 import { utf8Bytes } from '../../store/support/text.ts'
 
 type Fields = readonly (readonly [name: string, value: Tagged])[]
-/** The fields of an object, the names of its other members, and what its `toJSON` has returned. */
+/**
+ * The fields of an object, the names of its other members (such as methods), which are *lost*
+ * because they cannot be stored, and what its `toJSON` has returned.
+ */
 type Members = readonly [fields: Fields, lost: readonly string[], json?: Tagged]
 type Tagged =
   | string
@@ -65,7 +70,10 @@ function withExact(json: string | undefined, exact: string): string {
   return `{${json === undefined ? '' : `${json},`}"exact":${exact}}`
 }
 
-/** `fail` is called when the run needs what the record lacks. */
+/**
+ * Decodes a record. `fail` is called when the app's function later uses something that the record
+ * lacks.
+ */
 export function resultOf(text: string, fail: () => never): unknown {
   const { result, exact } = JSON.parse(text) as { result?: unknown; exact?: Tagged }
   return exact === undefined ? result : read(exact, fail)
@@ -158,7 +166,8 @@ class TaggedWriter {
     const names = new Set(visibleNames.filter(name => isMember(name) && name in value))
     // Every other member, own or inherited, is recorded by its name, so that a use of it fails.
     const lost = new Set(allNamesOf(value).filter(name => isMember(name) && !names.has(name)))
-    // An id of MongoDB, or a decimal, has the same text in a template as in JSON.
+    // For some objects, such as an id of MongoDB or a decimal, `toString` and `toJSON` return the
+    // same string. Their `toString` is not lost, because `withMembers` rebuilds it from the JSON.
     if (typeof visible === 'string') {
       const { toString } = value as { toString?: () => unknown }
       if (toString?.call(value) === visible) lost.delete('toString')

@@ -1,6 +1,9 @@
 /**
- * Durable execution for one run of an action's `apply`, a job or a hook. Each step records its
- * result, and a retry replays that record instead of running the step again.
+ * Durable execution for one *run* of a function that the app has defined: an action's `apply`, a
+ * job or a hook. After a failure or a crash, such a function is run again from its start, perhaps
+ * by another back end. So the app wraps each side effect, such as sending a mail, in a *step*. A
+ * step stores its result in a *record*, and a later run replays that record instead of running the
+ * step again.
  *
  * The app calls `step`, `update`, `once` and `startJob`. Each derives a request id that is the same
  * in every run (`#optionsOf`), and `#runOrReplay` keeps the records under those ids.
@@ -35,7 +38,10 @@ export interface StepsOptions {
   readonly unrecorded: Map<string, string>
   /** By key: the results that could be recorded only in part. Retries in this process use them. */
   readonly results: Map<string, CachedResult>
-  /** Collects the keys of the records whose results are dropped after the answer. */
+  /**
+   * Collects the keys of the large records. The caller empties those once the action has its
+   * answer, to save space.
+   */
   readonly largeRecords?: Set<string>
   readonly report: (error: unknown) => void
 }
@@ -72,8 +78,9 @@ export class Steps {
    * effect, unless it is read-only.
    *
    * `once` only hands out a request id, with which the app makes a write itself. This class never
-   * learns the outcome of that write, and counts it as done. But if no step has failed, the run has
-   * failed elsewhere, perhaps at such a write. One call of `once` is then not counted.
+   * learns the outcome of that write, and counts it as done. There is one exception. If no step has
+   * failed, the run has failed outside the steps, perhaps because that very write was rejected. One
+   * call of `once` is then not counted.
    */
   get isPartlyDone(): boolean {
     const { completed, failed } = this.tasks.outcomes
@@ -87,10 +94,11 @@ export class Steps {
   }
 
   /**
-   * An entry deduplicates updates by their request ids, so a first run usually needs no step
-   * record. A retry needs one, because an action may fail for hours, and the entry forgets old ids.
-   * An update that changes nothing needs one too: it leaves no request id, so a retry would apply
-   * it to what others have written since.
+   * Updates an entry exactly once. An entry remembers the request ids of its recent updates, and
+   * ignores a repetition. So a first run usually needs no step record. Two cases need one:
+   * - A retry, because an action may fail for hours, and the entry forgets old ids.
+   * - An update that changes nothing. It writes nothing, so it leaves no request id in the entry. A
+   *   retry would call `change` again, on what others have written since, and might change that.
    */
   readonly update: Applying['update'] = (collection, id, change) => {
     const entry = JSON.stringify([collection.list, id])
@@ -174,7 +182,8 @@ export class Steps {
     const justCompleted =
       earlierRecord === undefined ? this.#encodeResult(name, key, await work()) : undefined
     const record = earlierRecord ?? (justCompleted as CompletedStep).record
-    // The record of an action that keeps failing is renewed, like its decision.
+    // Records expire. An action may keep failing for weeks, so a record is written again when half
+    // of its lifetime has passed. Otherwise a late retry would repeat the step.
     const renewAtMs = expiresAt - actionRecordMsMax / 2
     const expiresSoon = siblings.every(sibling => (sibling.expiresAt ?? 0) < renewAtMs)
     if (stored === undefined || expiresSoon) {

@@ -40,13 +40,15 @@ export interface StoredAction {
    */
   readonly retries?: readonly string[]
   /**
-   * The name of an action whose answer a restore has lost (`app/policy/action-journal.ts`). Where
+   * Is set if the device has put the action back into its inbox, because a restore of the servers
+   * has lost its answer (`app/policy/action-journal.ts`). It repeats the action's name. Where
    * 0.10.0 or earlier has stored the action, its `name` is empty.
    */
   readonly lost?: string
   /**
-   * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). It says who has
-   * written the value that the stub is from.
+   * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). Such an action
+   * is a *stub*. The field says who wrote the inbox in which the stub was found: a back end, or the
+   * device (`'page'`).
    */
   readonly stub?: 'back end' | 'page'
 }
@@ -73,9 +75,10 @@ export interface Accepted {
   readonly isDone?: true
   /**
    * Is set for an action whose id is far from today's date. A modified client can send an old id
-   * again, after its records have expired. The entries may still remember that id's steps, and
-   * would skip the new ones. So the steps get ids with this `salt`. Where 0.10.0 or earlier has
-   * stored the decision, the action's name stands only here.
+   * again, after its records have expired. The request ids of an action's updates derive from its
+   * id. An entry may still remember those of the first run, and would skip the new updates as
+   * duplicates. So this `salt` goes into the request ids. In a salted decision that 0.10.0 or
+   * earlier has stored, the action's name is only in this field.
    */
   readonly salted?: { readonly name: string; readonly salt: string }
 }
@@ -158,7 +161,9 @@ export function unblocked({ isBlocked: _isBlocked, ...action }: StoredAction): S
   return action
 }
 
-/** The actions that may run now. Those behind a blocked action keep their order. */
+/**
+ * The actions that may run now. Those behind a blocked action wait too, so that none overtakes it.
+ */
 export function beforeBlocked(actions: readonly StoredAction[]): readonly StoredAction[] {
   const at = actions.findIndex(({ isBlocked }) => isBlocked)
   return at < 0 ? actions : actions.slice(0, at)

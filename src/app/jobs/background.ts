@@ -1,6 +1,8 @@
 /**
  * Starts the background work that a back end declares: jobs, cron schedules, hooks (triggers that
- * run after a write), history records, and derived lists (materialized views). A back end that
+ * run after a write), history records, and derived lists (materialized views). It connects two
+ * parts: the *capture*, which queues an event with each write (`change-capture.ts`), and the
+ * *worker*, which takes those events and the jobs from the queue (`worker.ts`). A back end that
  * declares none starts nothing.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -34,8 +36,9 @@ export interface BackgroundDependencies {
   readonly environment?: Environment
   readonly nowMs?: () => number
   /**
-   * Is given for a process that may be a maintenance script, and resolves once it proves to be the
-   * app. Until then the app's schedules do not count as removed.
+   * Is given for a process that may be just a maintenance script, and resolves once it proves to be
+   * the app. The list of schedules is published only then. A script declares no schedules, and
+   * publishing its empty list would record the app's schedules as removed.
    */
   readonly provenApp?: Promise<void> | undefined
 }
@@ -56,7 +59,8 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   const basics = { ...given, environment, signal: lifetime.signal }
   const start = jobStartOf(dependencies, new ReusedIdDetector(dependencies))
   jobHooksOf(peer).startJob = start
-  // The writes of these collections record how many hooks have led to them, to detect loops.
+  // A hook may write to a collection, from which a list is derived, whose own hook writes again. To
+  // end such a loop, the writes of the *traced* collections record how many hooks have led to them.
   const traced = tracedNames(declared.derived, hooks.keys())
   const isCapturing = hooks.size > 0 || keepsHistory(model)
   const hooked = new Set([...hooks.keys(), ...traced])
@@ -73,8 +77,9 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   const derivations = [...declared.derived].flatMap(([into, list]) =>
     model ? deriveDeclared({ ...basics, model, traced, onError }, into, list) : []
   )
-  // This lets an erasure find the derived rows of a source that have a history. A hook that is
-  // under way at `stop` may still erase, so the search is aborted only by the peer's end.
+  // When an entry is erased, the rows that were derived from it may have histories that still show
+  // its data. This function lets the erasure find those rows. A hook that is under way at `stop`
+  // may still erase an entry, so the search is aborted only by the peer's end.
   deriveHooksOf(peer).rowsWithHistory =
     model &&
     (source => {
@@ -103,8 +108,8 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
 }
 
 /**
- * Starts only the writing of history records, for a back end that mounts its own handlers. That has
- * a model, and no jobs or hooks.
+ * Starts only the writing of history records, for a back end that mounts its own request handlers
+ * instead of calling `startServer`. Such a back end has a model, and no jobs or hooks.
  */
 export function keepHistories(given: BackgroundDependencies): Worker | undefined {
   const dependencies = workerDependencies(given, declaredIn({}, undefined))

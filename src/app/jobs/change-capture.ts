@@ -1,11 +1,18 @@
 /**
- * Change data capture at the *coordinator*, the server that accepts a write. The write's commit
- * also gets its history record (a row of the audit log), and a change event for its *hook* (the
- * app's trigger). The queue of those events is a transactional outbox. `README.md` has the design.
+ * Change data capture at the *coordinator*, the server that accepts a write. The peer asks this
+ * class for extra writes, the write's *companions*, and commits them together with the write. So a
+ * crash leaves all of them or none. `README.md` has the design. There are three kinds:
+ * - A *history record*, which is a row of the entry's audit log.
+ * - A *change event*, which has the entry's values before and after the write. It goes into a queue
+ *   (a transactional outbox), from which a back end's *worker* takes it and calls the collection's
+ *   *hook*, the app's trigger.
+ * - A record of the write's *depth*, which is the number of hooks in a row that have led to the
+ *   write. It stops endless loops (`../derive/hook-depth.ts`). A loop can also pass through a
+ *   *derived list*, which is a materialized view. A collection whose changes can reach a hook in
+ *   that way is *traced*, and only its writes get this record.
  *
- * These extra writes are the write's *companions*. A *derived list* is a materialized view. The
- * *depth* of a write is the number of hooks in a row that have led to it, which stops endless loops
- * (`../derive/hook-depth.ts`).
+ * During a deploy, servers have different models. If this server's model cannot read a change, the
+ * server does not write the history record, and leaves that to a worker, through the queue.
  */
 import { isAddressList, isMoveTombstone } from '../../dynamo/core/move-traces.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
@@ -119,9 +126,12 @@ export class ChangeCapture implements WriteCapture {
 
   /**
    * Returns the text by which a change sorts in its queue and its history, and advances the clock.
-   * A clock that another server has raised stands still until this server's own time has caught up.
-   * So the changes within one millisecond sort by the entry's Lamport stamp, which all owners
-   * share.
+   * It is the clock's time, then the entry's Lamport stamp, then a hash that makes it unique.
+   *
+   * The time alone would not do. After `saw` has raised the clock to that of a server which is
+   * ahead, the clock stands still until this server's own time has caught up, so several changes of
+   * an entry get the same time. The stamp rises with each write of the entry, whichever owner
+   * coordinates it.
    */
   #sortKeyOf({ wallMs, before, after, written }: AcceptedWrite): string {
     const latest = Math.max(this.#clock.time, latestTimeOf(before))
@@ -246,17 +256,21 @@ export class ChangeCapture implements WriteCapture {
     // an app without any hook has no worker that would delete it.
     const isJustInCase = collection.history === undefined && this.hooked === undefined
     const expiresAtMs = isJustInCase ? head.at + actionRecordMsMax : forever
-    // The part in the queue is sent last, so whoever has that part has the other parts too.
+    // A large event is split into parts, of which only the first is in the queue. That one is sent
+    // last, so whoever has it has the other parts too.
     return keys
       .map((key, at) => ({ key: keyBytes(key), value: parts[at] as Uint8Array, expiresAtMs }))
       .reverse()
   }
 
   /**
-   * True if a page's write also brings back another user's lost edit. Say Ben's value contains
-   * Ada's edit, which a restore has lost. The change is then not Ben's alone. A page can falsely
-   * claim such an edit, so the claim counts only after a restore, and the page's user is still
-   * recorded.
+   * True if a page's write also brings back another user's lost edit. Say that Ben's page has read
+   * Ada's edit, and a restore of the servers then loses that edit. Ben's next write contains it, so
+   * the change is not Ben's alone, and the history must not name him as its author.
+   *
+   * Such a write shows itself by a context that covers a write which the stored record lacks. A
+   * modified page could forge that context, to hide its authorship. So this counts only on a server
+   * that has been restored, and the page's user is still recorded, as `sentBy`.
    */
   #bringsLostWrites({ grants, seen, written, before }: AcceptedWrite): boolean {
     if (grants === undefined) return false
@@ -269,7 +283,8 @@ export class ChangeCapture implements WriteCapture {
 
 /**
  * Says who has made a write. Only a page's write has `grants`. A server's write may name its author
- * as JSON, and a delete without an author that has a time of expiry is that expiry.
+ * as JSON, and the store's own delete of an expired value has no author, and carries the time of
+ * expiry.
  */
 function authorOf({ grants, author, written }: AcceptedWrite): Author {
   if (grants !== undefined) return { via: 'page', user: holderOf(grants).user }

@@ -26,8 +26,8 @@ export interface EventHeader extends ChangeOrigin {
   /** True if the collection has a *hook*, an app's function that runs after each write. */
   readonly hasHook: boolean
   /**
-   * True if the writer's own model lacks a field that it has written, so waiting for a deploy would
-   * not help.
+   * A back end whose model lacks a field of the change normally waits for a deploy with a newer
+   * model. This is true if that would not help, because the writer had no newer model either.
    */
   readonly isUndeclared?: true | undefined
   /**
@@ -51,15 +51,16 @@ export interface Siblings {
 }
 
 /**
- * The size of a part. An entry may be as large as any value, and its event has it twice, so one
- * value would not do.
+ * The size of a part. An entry may be as large as a stored value can be, and its event has the
+ * entry twice, before and after the write. So an event may not fit into one stored value.
  */
 const partBytes = 512 * 1024
 const newline = 0x0a
 
 /**
- * Encodes an event as parts, of which the first goes into the queue. Its first byte, for which `_`
- * is a placeholder, says how many further parts there are.
+ * Encodes an event as parts, of which the first goes into the queue. The event's first byte says
+ * how many further parts there are. That number is known only after encoding, so `_` holds its
+ * place until then.
  */
 export function encodeEvent(head: EventHeader, { before, after }: Siblings): readonly Uint8Array[] {
   const all = [...new Set([...before, ...after])]

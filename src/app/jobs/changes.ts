@@ -3,9 +3,11 @@
  * the history record (the audit log) if the write's own commit could not include it. Then it calls
  * the collection's hook, the app's trigger, with the entry's values before and after the write.
  *
- * An `item` is an event's name in the queue, and includes the name of its collection. An event that
- * this back end's model does not cover throws, and so is tried again until a deploy brings the
- * newer model.
+ * An `item` is an event's name in the queue, and includes the name of its collection.
+ *
+ * During a deploy, this back end may meet an event that was written with a newer model, for example
+ * with a field that this model lacks. The methods then throw, so `worker.ts` tries the event again
+ * until the newer model has arrived.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { hookDepthMax } from '../../dynamo/core/limits.ts'
@@ -65,7 +67,8 @@ export class Changes {
    */
   async record(item: string, bytes: Uint8Array): Promise<boolean> {
     const { keepMs, hasHook } = decodeEvent([bytes])
-    // Without a retention, no history record is left to write.
+    // `keepMs` is how long the history record is to be kept. An event has it only if that record is
+    // still to be written.
     if (keepMs === undefined) return hasHook
     const found = await this.#changeIn(item, bytes, recordedValues)
     if (found === undefined) return false
@@ -74,7 +77,8 @@ export class Changes {
       const keepsValues = this.#dependencies.counts?.hasHistorySpace(change.list) ?? true
       await writeRecord(this.#dependencies, change, { keepMs, keepsValues })
     } catch (error) {
-      // A delete must free space on a full server, so its record is then written without the
+      // The server's disk is full. The event of a delete still holds the deleted values, so the
+      // delete frees no space until its record is written. The server does take a record without
       // values.
       const isDelete = change.after === undefined
       const isServerFull = isStoreError(error) && error.code === 'ERR_QUOTA'
@@ -94,8 +98,9 @@ export class Changes {
     // the event waits. An event for which the app has no hook any more is dropped.
     if (hook === undefined && !(await hookedNames(this.#dependencies)).includes(collection)) return
     const { id, list, team, before, after, user, sentBy, via, name, at, changeId } = change
-    // `depth` counts the hooks in a row that have led to this change. An operator's retry resets
-    // it.
+    // A hook may write an entry, which calls a hook again. `depth` counts the hooks in a row that
+    // have led to this change, and a call beyond `hookDepthMax` fails, to end such a loop. The
+    // failing call is listed as *stuck* for the operator, whose order to retry it resets the count.
     const isRetryOrdered = stuck.has(orderItem(stuckNameOf(item), 'retry'))
     const depth = isRetryOrdered ? 0 : (change.depth ?? 0)
     const author = { via: 'hook', name: collection, user, depth: depth + 1 } as const
@@ -168,6 +173,11 @@ export class Changes {
     return chunks
   }
 
+  /**
+   * True if the back end that started last has a newer model than this one. Only then is an unknown
+   * value, such as a new status of an order, worth waiting for. Otherwise the app has dropped that
+   * value (`deployed-revision.ts`).
+   */
   async #isOutdated(): Promise<boolean> {
     const { model } = this.#dependencies
     return model !== undefined && model.revision < (await deployedRevision(this.#dependencies))

@@ -1,8 +1,11 @@
 /**
  * Stores the model's *revision*, a number that the app raises when it changes its model, at each
- * start of a back end. Say that an order has the status `'paid'`, which this back end's model
- * lacks. If the stored revision is above this back end's, a deploy may be adding that status.
- * Otherwise a deploy has dropped it.
+ * start of a back end.
+ *
+ * `changes.ts` needs it when a back end is about to call a hook, and meets a value that its model
+ * lacks, such as the status `'paid'` of an order. If the stored revision is above this back end's,
+ * a deploy may be adding that status, and the call waits for a newer back end. Otherwise a deploy
+ * has dropped the status, and waiting would not help.
  */
 import { pause } from '../../store/support/pause.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'

@@ -48,7 +48,10 @@ export async function publishHooked(
     }
 }
 
-/** For a server that has the model, and not the hooks. It lasts as long as the peer. */
+/**
+ * Makes a server that has the model, but not the hooks, queue change events for the back ends that
+ * have them. It follows the published names for as long as the peer runs.
+ */
 export function captureForBackEnds(
   peer: Peer,
   model: CheckedModel,

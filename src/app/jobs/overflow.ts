@@ -70,7 +70,10 @@ export class Overflow {
     else this.#scheduleScan(scanOf(item))
   }
 
-  /** True if an earlier change of the same entry may be only on the disk. */
+  /**
+   * True if an earlier change of the same entry may be only in the stored queue, and not in memory.
+   * That is so while the scan that would find it is unfinished.
+   */
   mayPrecede(item: string): boolean {
     return this.#scans.all.has(scanOf(item))
   }
@@ -82,8 +85,12 @@ export class Overflow {
   }
 
   /**
-   * Drops the changes of shards that another back end has taken over. Two back ends that are each
-   * full of the other's changes would otherwise wait for each other for ever.
+   * Drops from memory the changes of shards that another back end has taken over.
+   *
+   * Say that back ends A and B have both reached the limit when the shards are divided anew, and
+   * each is left holding only changes that are now the other's to run. A change leaves memory when
+   * it is done. A cannot load its own changes until B has done those in A's memory, and B cannot
+   * load those until A has done the ones in B's memory. Both would wait for ever.
    */
   #releaseLostStrands(): void {
     this.#mayHaveLostShards = false

@@ -35,8 +35,9 @@ export class Schedule {
   async catchUp(
     dependencies: JobDependencies & { readonly published?: Promise<boolean> }
   ): Promise<number> {
-    // The names of the schedules are stored in the cluster first. `false` means that the back end
-    // has stopped before that.
+    // The names of the schedules are stored in the cluster first, because that step moves the
+    // checkpoint of a newly added schedule to now (`schedule-names.ts`). `false` means that the
+    // back end has stopped before that.
     if ((await dependencies.published) === false) return Infinity
     const { peer, signal } = dependencies
     const key = scheduleKey(this.name)
@@ -78,7 +79,10 @@ export class Schedule {
     return this.#cron.nextRun(new Date(timeMs))?.getTime() ?? Infinity
   }
 
-  /** A binary search, so that a late run gets the same due time and id as a punctual one. */
+  /**
+   * Finds the latest scheduled time up to `nowMs`, by binary search. The job's id derives from that
+   * time, so a back end that is late enqueues the same job as a punctual one, and it runs once.
+   */
   #lastRunBetween(sinceMs: number, nowMs: number): number {
     let lastMs = this.after(sinceMs)
     let endMs = nowMs

@@ -1,8 +1,9 @@
 /**
  * Divides the job queue among the back ends, for `worker.ts`. A *strand* is a FIFO partition of the
  * queue (`stored.ts`), and a *shard* is a set of strands. The back ends find each other in a
- * presence room. Each computes the owner of every shard by rendezvous hashing over its *view*,
- * which is the set of back ends that it knows.
+ * presence room, a live list of who is there, which one peer (its *host*) keeps in memory. Each
+ * computes the owner of every shard by rendezvous hashing over its *view*, which is the set of back
+ * ends that it knows.
  *
  * Rebalancing must keep each strand in order. Say that back end A is calling a hook for Ada's first
  * change of an entry, when back end B starts and gets that shard. B must not call the hook for her

@@ -37,7 +37,8 @@ export function hasUnknownValue(
 ): boolean {
   if (options === undefined) return false
   // Each concurrent value is validated as if it were the entry's first write, so that fields from
-  // earlier writes count too.
+  // earlier writes count too. A *misfit* is a place where the value does not match the model.
+  // Fields that the model does not know at all are left to `exceedsModel`.
   const isMisread = (siblings: Siblings['before']): boolean =>
     siblings.some(written => {
       if (written.value === undefined) return false
@@ -53,6 +54,7 @@ export function hasUnknownValue(
   return isMisread(after) || isMisread(before)
 }
 
+/** Wraps an event's siblings as a stored record, which is what the validation functions take. */
 function recordOf(siblings: Siblings['before']): WholeRecord {
   return { ...emptyRecord, siblings: siblings.map(sibling => ({ ...sibling, superseded: [] })) }
 }

@@ -3,9 +3,10 @@
  * the jobs and hooks of its shards. An *item* is one queued job or change event, and a *strand* is
  * a FIFO partition of items (`stored.ts`).
  *
- * There are three stages. `#intake` puts change events in order, `#calls` calls the app's jobs and
- * hooks, and `#schedules` enqueues cron runs. A stage that returns a number asks to be run again
- * after that many milliseconds.
+ * A *change event* describes one write of an entry, and a *hook* is the app's function that is
+ * called for it. There are three stages. `#intake` puts change events in order and writes their
+ * missing history records, `#calls` calls the app's jobs and hooks, and `#schedules` enqueues cron
+ * runs. A stage that returns a number asks to be run again after that many milliseconds.
  *
  * Each stage is a `Strands`, which runs the items of one strand in order, and different strands
  * concurrently. Strands are hashed into *shards*, which the back ends divide among themselves.
@@ -61,8 +62,8 @@ type StoredItem = Pick<GetResult, 'values' | 'context'>
 const pollMs = 1000
 const reportEveryMs = 5000
 /**
- * How many strands of one collection are read at a time. A user's read of a list waits behind their
- * scans.
+ * How many strands of one collection are read at a time. The number is small, because each is a
+ * range read, and a user's read of a list queues behind them at the server.
  */
 const intakeAtOnce = 16
 const page = { limit: 32, bytesMax: 1_000_000 }
@@ -82,8 +83,9 @@ export class Worker {
   readonly #intake: Strands
   /**
    * By strand, the last item that has passed the intake, and the servers that were read for it. The
-   * next read starts at that item, so that it meets few tombstones. That holds only while the same
-   * servers are up, because a server that has come back may bring earlier events.
+   * next read starts at that item, and so skips the tombstones of the events that are done. That
+   * holds only while the same servers are up, because a server that has come back may bring earlier
+   * events.
    */
   readonly #intakePositions = new RecentMap<string, { item: string; owners: string }>(16_384)
   /**
@@ -334,10 +336,11 @@ export class Worker {
   }
 
   /**
-   * The intake of a strand: it records the first event, after any earlier ones that the feed has
-   * not shown. Say Ada edits a task twice, and the server that this feed follows has missed her
-   * first edit. The hook must still get that edit first, so the strand is read from all servers.
-   * With one server and no overflow, the feed has shown all events.
+   * The intake of a strand: it *records* the first event, which means to write its history record
+   * and to pass it on to `#calls`. It does so after any earlier ones that the feed has not shown.
+   * Say Ada edits a task twice, and the server that this feed follows has missed her first edit.
+   * The hook must still get that edit first, so the strand is read from all servers. With one
+   * server and no overflow, the feed has shown all events.
    */
   async #runIntake({ items }: Strand): Promise<number | void> {
     const first = firstOf(items)
@@ -466,9 +469,12 @@ export class Worker {
 }
 
 /**
- * An *island* is a server that has taken writes while cut off from the others. On its return it
- * hands its events over in any order, so a majority may lack an earlier one. Only a read that
- * includes the island finds them all.
+ * True if this event must wait for a server that is unreachable now. An *island* is a server that
+ * has taken writes while cut off from the others, and the events that it made then name it. On its
+ * return it hands them over in any order. Say that it has the events of Ada's first and second
+ * edit, hands over only the second, and is cut off again. A read of the other servers would miss
+ * the first, and the hook would get the edits out of order. So the second waits until the island
+ * can be read too.
  */
 function awaitsIsland({ values: [bytes] }: StoredItem, ownersAway: readonly string[]): boolean {
   return bytes !== undefined && ownersAway.some(owner => owner === decodeEvent([bytes]).island)

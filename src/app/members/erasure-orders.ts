@@ -17,7 +17,10 @@ export const answersList = reservedKeys.userAnswers
 export const erasedKey = (user: string): string => erasedKeyOfHash(hashOf(user))
 export const erasedKeyOfHash = (hash: string): string => `${reservedKeys.erasedUsers}${hash}`
 
-/** The value of that key. It tells `dynamesh undo` and `import` what they must not bring back. */
+/**
+ * The value of that key. It says what was erased, so that `dynamesh undo` and `dynamesh import`,
+ * which put old data back, leave that out.
+ */
 export interface Lockout {
   /** True if her own entries and her files in teams are erased too. */
   readonly entries: boolean

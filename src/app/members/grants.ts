@@ -1,11 +1,16 @@
 /**
  * Computes a user's *grants* from the app's rules and her memberships. A grant permits reading or
- * writing under a key prefix, and travels in her *ticket*, a signed access token. The grants for
- * her *generation* cover the teams that she has yet to create (`../model/ids.ts`).
+ * writing under a key prefix, and travels in her *ticket*, a signed access token.
  *
- * A generation is an epoch number. The id of a team that she creates begins with her hash and her
- * generation, so one prefix covers all such teams. A grant's *label* tells the server's validator
- * who holds it: `revision/user` on her own list, and her role, or `own/shown`, on a team's list.
+ * A user can create a team offline, so her ticket must already cover teams that do not exist yet.
+ * The id of a team that she creates begins with a hash of her name and her *generation*, an epoch
+ * number (`../model/ids.ts`). So one prefix covers all such teams, and her ticket has the founder's
+ * grants for that prefix.
+ *
+ * The server that validates a write sees only the writer's grants. So some grants have a *label*, a
+ * text that tells it who holds them. The grant for her own list of teams has the model's revision
+ * and her name, as in `3/ada`. The grant for a team's list of members has her role, or both roles
+ * as `own/shown` while they differ (see `HeldRoles`).
  */
 import { grantsMax } from '../../dynamo/core/limits.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
@@ -33,7 +38,8 @@ export function teamsMaxOf(rules: CheckedRules, ownGrants = 0): number {
 
 /**
  * A user's role in a team is stored twice: `own` in her list of teams, and `shown` in the team's
- * list of members. She may do only what both allow.
+ * list of members. The two differ while a change of her role is half written, and she may do only
+ * what both allow.
  */
 export type HeldRoles = readonly [team: string, own: string, shown: string]
 
@@ -49,7 +55,9 @@ export function grantsFor(
   isForFiles = false
 ): readonly TicketGrant[] {
   const { itemsMax, founderRole, model } = rules
-  // For files, a role with limits has only the access `'own'`.
+  // The model can limit a role's writes, for example to some fields. In the grants for files, such
+  // a role has only the access `'own'`. So if Ben may edit only the notes of a job, he may attach a
+  // photo to it, and may not delete Ada's photo.
   const narrowed = (accesses: Accesses, role?: string): Accesses =>
     isForFiles ? unlimitedAccesses(rules, role, accesses) : accesses
   const accessGrants = (accesses: Accesses, prefixOf: (name: string) => string): TicketGrant[] =>
@@ -79,8 +87,9 @@ export function grantsFor(
       listOf(name, generationPrefix(user, generation)).slice(0, -1)
     scopes.unshift({ prefixOf, own: founderRole, shown: founderRole })
   }
-  // `../validation/labels.ts` reads the labels. They come first and together, so that a ticket has a
-  // repeated role or author only once.
+  // `../validation/labels.ts` reads the labels. The labelled grants come first and together,
+  // because the encoding of a ticket saves space where neighbouring grants have the same label or
+  // author.
   return [
     labelledReadGrant(privatePrefixOf(userListName), `${model?.revision}/${user}`),
     ...scopes.map(({ prefixOf, own, shown }) =>

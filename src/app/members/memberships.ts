@@ -8,12 +8,13 @@
  *
  * 1. A row has the version of the team state that it shows, and never replaces a row of a higher
  *    version. So a stalled back end undoes no later change.
- * 2. The team's list shows a gain of access first, and a loss last. So no ticket gives a user more
- *    than the team can see.
+ * 2. The team's list shows a gain of access first, and a loss last. So a user whose ticket has the
+ *    team is always in the list of members that the team sees.
  * 3. Settling is idempotent. So the remedy for a crash is to settle again.
  *
- * A *row* is an entry of one of those lists, and a row with only a `version` is a tombstone. A
- * *ticket* is a user's signed access token, whose rights follow from the lists.
+ * A *row* is an entry of one of those lists, and a row with only a `version` is a tombstone. The
+ * team's list also has one row `about`, with the team's name and its open invitations. A *ticket*
+ * is a user's signed access token, whose rights follow from the lists.
  */
 import { assert, StoreError } from '../../dynamo/core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
@@ -137,8 +138,8 @@ export class Memberships {
     if (change.type !== 'remove') return this.#agree(team, change, by, id)
     // After a restore, Ben's list may have a team whose state lacks him. Settling visits only the
     // users that the team knows, so his row is replaced by a tombstone here. The tombstone keeps
-    // the version that the row had before the agreement. If Ben joins again meanwhile, his new row
-    // has a higher version, and stays.
+    // the version that the row had before the agreement, which is why the row is read first. If Ben
+    // joins again meanwhile, his new row has a higher version, and stays.
     const list = userListOf(this.peer, change.user)
     const { value: row } = await list.get(team, this.strict)
     const outcome = await this.#agree(team, change, by, id)
@@ -171,7 +172,8 @@ export class Memberships {
     })
     const outcome = outcomes.get(agreed)
     assert(outcome !== undefined, 'agree returns a result of its function')
-    // The refused request may rely on lists that a crash has left out of date. So they are repaired.
+    // A refusal may mean that a crash has left the lists out of date, so that the user's page
+    // showed her a role or a team that the state no longer has. So the lists are repaired.
     if (outcome.refusal !== undefined) await this.settle(team, [])
     return outcome
   }
@@ -214,8 +216,8 @@ export class Memberships {
 
   /**
    * Makes sure that a user's generation (see `#settleFounder`) is above `ended`, and resolves to
-   * it. The number jumps to the current time in seconds, so that no generation is given twice if a
-   * restore has rolled it back.
+   * it. The number jumps to the current time in seconds. If it only rose by one, a restore could
+   * roll it back, and a generation that has ended would be given again.
    */
   async endGeneration(user: string, ended: number): Promise<number> {
     const list = userListOf(this.peer, user)
@@ -320,10 +322,12 @@ export class Memberships {
   }
 
   /**
-   * A team's id contains its founder's generation, which is an epoch number. So that she can found
-   * teams offline, her ticket gives her the founder's role in all ids of her present generation.
-   * If Ben removes Ada from a team that she has founded, that grant would still let her in. So her
-   * generation ends, and she keeps her other teams through her memberships.
+   * Ends the founder's generation if she no longer has the founder's role in this team.
+   *
+   * The id of a team contains its founder's *generation*, which is an epoch number. So that she can
+   * create (*found*) teams offline, her ticket gives her the founder's role in all ids of her
+   * present generation. If Ben removes Ada from a team that she has founded, that grant would still
+   * let her in. So her generation ends, and she keeps her other teams through her memberships.
    */
   async #settleFounder(
     team: string,
@@ -366,13 +370,15 @@ export class Memberships {
         { isPermanent: isMember }
       )
     const renew = (): Promise<void> => this.#renewTickets(user)
-    // Her revocation must be in the continuous backup before the team's list shows that she has
-    // gone. Otherwise a restore could give a ticket to a member whom the team has seen removed.
+    // The loss of the user's access must be in the continuous backup before the team's list shows
+    // that she has gone. Otherwise a restore could give a ticket to a member whom the team has seen
+    // removed.
     const awaitBackup = async (): Promise<void> => backedUp(this.peer)
     const revoke = [writeUserRow, renew, awaitBackup, writeTeamRow]
     const steps = {
       removed: revoke,
-      // What the new role adds counts only once both lists have it, so that takes another ticket.
+      // The first renewal takes away what the new role lacks. What the new role adds counts only
+      // once both lists have that role, so the tickets are renewed again.
       demoted: [...revoke, renew],
       granted: [writeTeamRow, writeUserRow, renew],
       unchanged: [writeUserRow]

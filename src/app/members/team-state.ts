@@ -5,8 +5,12 @@
  *
  * This file is the pure state machine, with `outcomeOf` as its transition function. To *found* a
  * team is to create it. `memberships.ts` agrees on the results, and writes them as *rows* to the
- * lists that pages read. An *erasure* deletes a user's account, and has two phases: she is first
- * marked as `leaving` in all her teams, and then removed.
+ * lists that pages read.
+ *
+ * An *erasure* deletes a user's account, and has two phases. It is first *prepared*: she is marked
+ * as `leaving` in all her teams, each of which may refuse that. Then she is removed. If she was a
+ * team's last admin, another member becomes its admin, and if she was its last member, the team is
+ * deleted.
  */
 import { assert } from '../../dynamo/core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
@@ -20,8 +24,8 @@ import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from '.
 export interface TeamState {
   readonly format: 1
   /**
-   * Rises with each change, at least to the current time in milliseconds. So it also exceeds the
-   * versions in a restored backup.
+   * Rises with each change, at least to the current time in milliseconds. So after a restore, the
+   * next change exceeds every version that the backup has.
    */
   readonly version: number
   readonly name: string
@@ -29,7 +33,10 @@ export interface TeamState {
   /** The members in the order of joining. A deleted team keeps them until its data is erased. */
   readonly members: readonly (readonly [user: string, role: string])[]
   readonly invitations: readonly (StoredInvitation & { readonly version: number })[]
-  /** A user whom an admin has removed, or given another role, cannot come back by an older link. */
+  /**
+   * The bans. A user whom an admin has removed, or given another role, cannot join again by an
+   * older link, which would undo the admin's change.
+   */
   readonly barred: readonly Ban[]
   /** The ids of the last requests, so that one which is repeated after a crash counts once. */
   readonly requests: readonly string[]
@@ -213,7 +220,7 @@ function withLeaving({ leaving: old = [], ...state }: TeamState, change: Change)
 
 /**
  * True if a change would break a prepared erasure. Say Ada erases her account, and relies on Ben as
- * the other admin. Until she has gone he counts as the last one, so he can neither erase his
+ * the other admin. Until she has gone he counts as the last admin, so he can neither erase his
  * account nor leave.
  */
 function breaksErasure(
@@ -231,13 +238,15 @@ function breaksErasure(
     adminsOf(before).length > 1 && keepsAdmin(before) && !keepsAdmin(after)
   if (losesLastStayingAdmin) return true
   if (!isHarmedByErasures(rules, after)) return false
-  // Harm that was there already blocks only a further erasure.
+  // The erasures would do harm after this change. That refuses the change if it prepares an erasure
+  // itself, or if it is what causes the harm. Any other change may go ahead.
   return type === 'prepare-erase' || !isHarmedByErasures(rules, before)
 }
 
 /**
- * True if the prepared erasures would open a list to a member whose role could not read it, or
- * delete a team that no user could create again.
+ * True if completing the prepared erasures would do one of two harms:
+ * - The member who succeeds the last admin would get to read a list that is closed to her role.
+ * - The team would be deleted, in an app whose users cannot create teams (`foundedMax` is 0).
  */
 function isHarmedByErasures(rules: CheckedRules, state: TeamState): boolean {
   const afterErasures = state.members
@@ -342,7 +351,8 @@ function violatedLimit(
 ): TeamRefusal | undefined {
   const hasAdmin = ({ members }: TeamState): boolean =>
     members.some(([, role]) => rules.adminRoles.has(role))
-  // A team whose admins' role the app has renamed has none, and its members may still leave.
+  // Only the loss of the last admin is refused. A team may have no admin to begin with, if the app
+  // has renamed the admins' role, and its members may still leave.
   if (hasAdmin(before) && !hasAdmin(after)) return 'last admin'
   if (breaksErasure(rules, before, after, change)) return 'last admin'
   if (after.invitations.length > teamLimits.invitations) return 'too many invitations'
@@ -368,10 +378,12 @@ export function afterRestore(state: TeamState, restoredMs: number): TeamState {
 }
 
 /**
- * Brings a team state up to date with the team's list. Rows are written only from agreed team
- * states. So a row with a higher version proves that a restore has brought back an older team
- * state, which must not give a removed member her place again. The exception is `dynamesh undo`,
- * which brings a deleted team back by writing newer rows.
+ * Brings a team state up to date with the team's list. A backup is no snapshot of one moment, so a
+ * restore may bring back a state in which Ben is a member, and a later list from which he is
+ * removed. The old state must not give him his place again. Rows are written only from agreed
+ * states, so a row with a higher version than the state proves such a restore, and the state takes
+ * that row in. The exception is `dynamesh undo`, which brings a deleted team back by writing newer
+ * rows.
  */
 export function caughtUp(
   state: TeamState,
@@ -387,8 +399,8 @@ export function caughtUp(
     return name === undefined ? state : caughtUp({ ...rest, name, members: [] }, rows)
   }
   const version = Math.max(...newer.map(({ value }) => value.version))
-  // Only a delete takes the name away. The state gets a higher version than the rows, so that all
-  // of the delete is settled again.
+  // Only the delete of a team takes the name out of its row `about`. The state gets a higher
+  // version than the rows, so that `memberships.ts` carries out the whole delete again.
   const wasDeletedLater = about !== undefined && about.name === undefined
   if (wasDeletedLater)
     return { ...state, version: version + 1, name: '', invitations: [], isDeleted: true }

@@ -31,8 +31,9 @@ export async function changeByBackEnd(
   change: Change
 ): Promise<Outcome> {
   const { peer } = memberships
-  // A full server takes only the intent record of a removal, and so refuses other changes before
-  // they have begun.
+  // A server whose disk is full takes an intent record only if its id is marked as a removal. The
+  // record is the change's first write, so other changes are refused before they have begun, and
+  // are not left half done.
   const isGrowth = await addsMembers(memberships, team, change)
   const isRemoval = !isGrowth && change.type !== 'invite' && change.type !== 'rename'
   const id = randomDigits() + (isRemoval ? removalMark : '')

@@ -17,8 +17,10 @@ import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored
 type Dependencies = Omit<EraserDependencies, 'onError'>
 
 /**
- * Matches the rest of a name after its founder's hash, in all names that her grant for creating
- * teams covers. That is a generation number in base 36, a backslash, and then `:`, `/` or the end.
+ * A user's grant for creating teams covers the names that continue with a hash of her name and her
+ * *generation*, an epoch number (`../model/ids.ts`). This matches what follows that hash, for any
+ * generation: the number in base 36, a backslash, and then `:`, `/` or the end. The backslash is
+ * the one that escapes the colon of a team's id inside a list's name.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 

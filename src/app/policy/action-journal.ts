@@ -1,11 +1,17 @@
 /**
- * A journal of the last *actions* (commands for a back end) that this device has sent. An answered
- * action leaves the device's queue, its *inbox*, so the outbox no longer has it. If a restore of
- * the servers loses the action's effects, only this journal has what the user had entered.
+ * A journal of the last *actions* (commands for a back end) that this device has sent. It lives in
+ * the device's own storage, and the outbox calls it.
  *
- * A *sender* is one user on one device, and has one inbox. An action counts as *lost* if it is
- * neither in its inbox nor answered. It is put back into the inbox with the field `lost`, which
- * repeats its name.
+ * A device queues its actions in one entry, its *inbox*, and a back end stores an *answer* to each.
+ * The device then takes the answered action out of the inbox, so the outbox no longer has it. Say
+ * that Ada's "submit report" is answered, and the servers are then restored from an older backup.
+ * The action's effects are gone, and only this journal still has what she had entered.
+ *
+ * After a restore, `lost` looks for the journalled actions that are neither in their inbox nor
+ * answered. It puts them back into the inbox with the field `lost`, which repeats the action's
+ * name. A back end refuses such an action, so Ada sees it with its input, and can send it again.
+ *
+ * A *sender* is one user on one device, and has one inbox.
  */
 import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -88,7 +94,8 @@ export class ActionJournal implements Journal {
     for (const sender of new Set(journalled.map(action => action.sender))) {
       const key = keyBytes([inboxList(inboxScopeOf(sender)), sender])
       if (!this.#environment.mayRead(key)) continue
-      // The inbox is read first, because an action leaves it only after its answer.
+      // The inbox is read before the answers. An action leaves the inbox only after its answer is
+      // stored, so in this order one that is answered meanwhile is found in one place or the other.
       const inbox = await read(key)
       if (inbox === undefined) return undefined
       const inInbox = maximalSiblings(inbox).flatMap(({ value }) => actionsIn(value))

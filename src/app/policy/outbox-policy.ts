@@ -1,7 +1,10 @@
 /**
  * The outbox's ordering rules for actions. A write of a device's *inbox*, its queue of actions, is
  * a *dependent write*: the outbox sends it only after the device's earlier work. So "submit report"
- * cannot arrive before the report's photos. Removing another user's rights may overtake that work.
+ * cannot arrive before the report's photos. There is one exception: actions that only take rights
+ * away from other users, such as removing Ben from a team, may overtake that work.
+ *
+ * An action lists what it waits for in its field `waitsFor`, and `awaited.ts` explains those names.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -51,14 +54,16 @@ function dependencyOf(id: string): Dependency {
   }
   const isPerTab = id.startsWith(awaited.inTab)
   const kind = isPerTab ? id.slice(awaited.inTab.length) : id
-  // `mayAwaitWrites` has the outbox guard against a deadlock. Uploads never wait for an action, but
-  // any other kind of work is the app's own, and may wait for the action that waits for it.
+  // `mayAwaitWrites` tells the outbox to guard against a deadlock, in which the action waits for
+  // some work, and that work waits for the action. Uploads never wait for an action. Any other kind
+  // of work is the app's own, and might.
   return { id, kind, isPerTab, mayAwaitWrites: id !== 'file' }
 }
 
 /**
- * True for an inbox whose actions are all removals, of which none is about its own user. Her unsent
- * edits need the rights that she would give up.
+ * True for an inbox whose actions all take something away from a team, and none of them from the
+ * sending user herself. If Ada's "leave the team" overtook her unsent edits, those would then be
+ * refused, because she would no longer have the right to make them.
  */
 function removesOnlyOthers({ key, value }: KeyValue): boolean {
   const sender = partsOfSender(toMapKey(partsOf(key)?.[1] ?? key))

@@ -1,7 +1,12 @@
 /**
- * Tells the store how to treat the app framework's reserved keys: which of them a full server still
- * takes (`write-priority.ts`), and from which backup a restore takes them.
- * `store/extension/policy.ts` explains each answer.
+ * Tells the store how to treat the app framework's reserved keys. It answers these questions, which
+ * `store/extension/policy.ts` explains in full:
+ * - `reserveShareOf`: which writes does a server still take when its disk is full
+ *   (`write-priority.ts`)?
+ * - `isSpareKey`: which new keys does it still take when it has reached its limit of keys?
+ * - `restorePointOf`: when an operator restores the data of an earlier time, does a key come from
+ *   the backup of that `'chosen'` time, from the `'latest'` backup, or from a merge of `'both'`?
+ * - `beginImport`: what must happen while a backup is imported (`restore-pause.ts`)?
  */
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { ReplicaPolicy } from '../../store/extension/policy.ts'

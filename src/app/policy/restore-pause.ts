@@ -1,12 +1,13 @@
 /**
- * Pauses the back ends while a server's backup with *actions* (the commands of devices) is
- * restored. They would otherwise find a device's *inbox*, which is its queue of actions, before the
- * stored results, and charge its payments again.
+ * Pauses the back ends while a server's backup is restored, if that backup has *actions*, which are
+ * the commands that devices queue for the back ends. A backup is imported entry by entry. Without
+ * the pause, a back end could find a device's *inbox* (its queue of actions) before the stored
+ * results of those actions. It would take them for new, and charge a payment again.
  *
  * A device's export is imported the same way, but must not pause the back ends: if that import were
  * cut off, the actions of all users would stay paused. A backup does not say whether a server or a
- * device has made it, so the import goes through these steps:
- *
+ * device has made it. So the importer passes each batch of entries through `before`, and the import
+ * goes through these steps:
  * 1. While the source is unknown, `before` holds back the inboxes and passes on all other entries.
  * 2. Once the entries prove a server's backup with actions, `before` writes the pause and releases
  *    the inboxes. From then on it passes on all entries, and renews the pause.
@@ -75,7 +76,10 @@ export class RestorePause<Entry extends ImportedEntry> implements ImportFilter<E
     return this.#deferredInboxes.splice(0)
   }
 
-  /** Only a restore that has succeeded ends the pause. */
+  /**
+   * Lets the pause expire soon. The importer calls this only after a restore that has succeeded, so
+   * half-restored data leaves the back ends paused.
+   */
   async end(): Promise<void> {
     if (this.isSet) await this.#writePause(Math.ceil(this.#environment.wallMs()) + pauseMs.after)
   }
@@ -122,7 +126,8 @@ function isInbox({ key }: ImportedEntry): boolean {
 /** True for an entry that no device's export has. */
 function isOnlyOnServers(entry: ImportedEntry): boolean {
   if (entry.kind === 'replica') return true
-  // Both have unsent entries: a device its offline writes, a server the copies that await a hinted
-  // handoff. So the key decides. The only action key that a device writes is its inbox.
+  // An entry of the kind `'unsent'` is a write that its owners may still lack. Both kinds of backup
+  // have those: a device its offline writes, a server the copies that await a hinted handoff. So
+  // the key decides. The only action key that a device writes is its inbox.
   return entry.kind === 'unsent' && hasActionKey(entry) && !isInbox(entry)
 }

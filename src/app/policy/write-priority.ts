@@ -1,8 +1,14 @@
 /**
- * Admission control on a full disk. A storage keeps a *reserve* of space, and each kind of write
- * may fill a share of it, which is 0 for ordinary data. The harder it is for a user to cause a kind
- * of write, the larger its share, so no user can use up the space for her own erasure. A writer
- * states the priority at a fixed position in its key or value (`keys/removal-keys.ts`).
+ * Admission control on a full disk: says how much of the last free space a write of the app
+ * framework may use. A server asks this for each write once its disk is nearly full.
+ *
+ * A storage keeps a *reserve* of space, and each kind of write may fill a share of it, which is 0
+ * for ordinary data. The harder it is for a user to cause a kind of write, the larger its share.
+ * For example, Ada can cause any number of logins, but those stop at three eighths. So there is
+ * still space for the writes that remove her from a team, or erase her account.
+ *
+ * This file sees only a write's key and value. Where those do not tell the kind, the writer puts a
+ * marker at a fixed position in them (`keys/removal-keys.ts`).
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -20,8 +26,9 @@ import { elementsOf, fieldsOf, jsonOf } from './untrusted-json.ts'
  */
 const shares = {
   /**
-   * The history record of a delete, without the entry's values. Until it is stored, the queue of
-   * change events still has those values, so the delete has freed no space.
+   * The record of a delete in an entry's history (its audit log), written without the entry's
+   * values. Until that record is stored, the delete waits in a queue together with those values,
+   * and so has freed no space.
    */
   bareHistory: 2 / 8,
   /** A user must be able to log in, to free space. */
@@ -49,8 +56,9 @@ export function reserveShareOf(write: ReplicaWrite): number {
 }
 
 /**
- * A sign-up gets no share. A delete, or a value that ends in the marker of an account's or a
- * login's removal, gets all of the reserve. Any other write of the accounts counts as a login.
+ * The share of a write to the users' accounts and logins. A sign-up gets no share. A delete, or a
+ * value that ends in the marker of an account's or a login's removal, gets all of the reserve. Any
+ * other write of the accounts counts as a login.
  */
 function shareOfAccount({ key, isDelete, values }: ReplicaWrite): number {
   if (itemOf(key).startsWith(signUpMark)) return 0
@@ -72,7 +80,9 @@ function isBareHistory(value: Uint8Array): boolean {
 function isOfRemoval(name: string, { key, values }: ReplicaWrite): boolean {
   if (`${name}:${itemOf(key)}`.split(/[:/]/).some(isRemovalId)) return true
   if (name !== begunList && !isInboxKey(toMapKey(key))) return false
-  // `less` marks a write of an inbox that only takes actions out (`app/actions/inbox-value.ts`).
+  // An *inbox* is a device's queue of actions. An element has its action's id in `id`, or in
+  // `answered` once a back end has compacted it. `less` marks a write of an inbox that only takes
+  // actions out (`app/actions/inbox-value.ts`).
   return values()
     .flatMap(value => elementsOf(value) ?? [])
     .some(({ id, answered, less }) => isRemovalId(id ?? answered) || less === removalMark)

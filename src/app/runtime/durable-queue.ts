@@ -1,6 +1,9 @@
 /**
  * A durable work queue on a list in the cluster, with at-least-once processing. The work outlives a
  * crash, and any back end resumes it. Several back ends may process one entry at once.
+ *
+ * Each entry of the list is one piece of work. `begin` is called for it, `waitMs` later `finish` is
+ * called, and then the entry is deleted.
  */
 import type { CodecCollection } from '../../store/api/collections.ts'
 import { Strands, type Strand } from './strands.ts'
@@ -24,7 +27,10 @@ export interface Worker {
   readonly signal: AbortSignal
 }
 
-/** The list shows an entry for a moment after its delete. */
+/**
+ * The live query of the list still shows an entry for a moment after its delete. The worker waits
+ * this long, so that it does not begin that entry again.
+ */
 export const deleteLagMs = 2000
 
 /** Runs until the signal aborts. An entry that fails holds up no other. */

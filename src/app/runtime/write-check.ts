@@ -1,6 +1,8 @@
 /**
- * Installs a back end's write validator and change capture on its peer
- * (`dynamo/core/write-check.ts`).
+ * Installs two callbacks of a back end on its peer, which calls them when it coordinates a write
+ * (`dynamo/core/write-check.ts`). The *validator* checks a client's write against the app's model,
+ * and may refuse it. The *change capture* adds rows to the write's commit, such as a history record
+ * or an event for a hook.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hooksOf, type EngineView } from '../../store/extension/hooks.ts'
@@ -37,8 +39,10 @@ type OwnWrite = Pick<EntryWrite, 'value' | 'expiresAt'> & {
 }
 
 /**
- * The peer's validator, if it has one, for a write that it makes on behalf of somebody with these
- * grants. The write replaces all `siblings`.
+ * Returns the peer's validator as a function that can be called ahead of a write, or `undefined` if
+ * the peer has none. The peer validates only the puts of clients. So a back end that writes on
+ * behalf of somebody else, such as the caller of an HTTP request, calls this with that caller's
+ * grants. The write is taken to replace all `siblings`.
  */
 export function validatorOf(
   peer: Peer

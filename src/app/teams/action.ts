@@ -1,6 +1,7 @@
 /**
- * The built-in action by which a page creates (*founds*), joins or changes a team. `decide` changes
- * the authoritative *team state* by consensus. `apply` then *settles* the team: it
+ * The built-in action by which a page creates (*founds*), joins or changes a team. An action is a
+ * request that a back end first accepts or refuses (`decide`), and then carries out (`apply`). Here
+ * `decide` changes the authoritative *team state* by consensus. `apply` then *settles* the team: it
  * updates the lists that pages read (`README.md`).
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
@@ -35,8 +36,9 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
   return {
     [actionName]: defineAction({
       input,
-      // Only the team state can say whether a change is allowed, so it is made here. The state
-      // knows a repeated request by its id.
+      // A `decide` should normally change nothing. But whether this change is allowed is known only
+      // when it is agreed in the team state, so it is made here. `decide` may run several times,
+      // and the state recognises a repeated request by its id.
       async decide(requested, { user, peerId, id }) {
         const { team } = requested
         const change = changeOf(requested, user)
@@ -54,8 +56,9 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
       },
       async apply({ team, users }, { user, update }) {
         await memberships.settle(team, users)
-        // An `update` that returns `undefined` writes nothing. These calls only make the sender's
-        // page read the changed rows before its own call resolves.
+        // An `update` that returns `undefined` writes nothing. But the sender's page reads every
+        // entry that an action has passed to `update` before it shows the answer. So the page has
+        // the changed rows when its own call resolves.
         const ofTeam = teamListOf(peer, team)
         const unchanged = (): undefined => undefined
         await Promise.all([

@@ -172,8 +172,9 @@ class PageTeams implements Teams, TeamDependencies {
   }
 
   /**
-   * Removing another member need not wait for this device's uploads. A change of the user's own
-   * rights does wait, because her uploads need those rights.
+   * Sends a change as an action. An action normally waits for this device's earlier uploads, but
+   * removing another member need not. A change of the user's own rights does wait, because her
+   * uploads need those rights.
    */
   #send(input: Input): Promise<string> {
     const waitForFiles = 'user' in input && input.user === this.user

@@ -1,4 +1,8 @@
-/** Translates the inboxes that releases 0.3.0 and 0.4.0 have stored. */
+/**
+ * Translates the inboxes that releases 0.3.0 and 0.4.0 have stored. An *inbox* is the entry in
+ * which a device queues its actions for the back ends. A *blocked* action is one that the back ends
+ * must not run yet.
+ */
 import { actionRecordMsMax } from '../../../dynamo/core/limits.ts'
 
 /**
