@@ -1,13 +1,17 @@
 /**
  * Consumes the change feed of one list, at least once: the cursor moves after a page is handled.
+ * The code that maintains a derived list (a materialized view) has one of these for each list that
+ * it reads or writes.
  *
- * A page with `reset` begins the whole list again, because the cursor was of no use. A page is
- * *current* if no further change is known. `lifetime` runs the background task, and `notify` wakes
- * whoever waits for this feed's fields.
+ * A page is *current* if no further change is known. A page with `reset` says that the cursor was
+ * of no use, and begins to send the whole list again. That can take long, and new changes would
+ * wait behind it. So a consumer can choose to *skip* instead: the feed is opened at the present,
+ * and the consumer scans the list itself (`Consumer.skipped`). `#mustSkipToNow` is set while such a
+ * skip is under way, until the first current page.
  *
  * `#follow` opens the feed again and again: at once after `refresh`, and after a pause if the feed
- * has failed or ended. While `#mustSkipToNow` is set, the feed is opened at the present instead of
- * at `cursor`, and its first current page ends that state.
+ * has failed or ended. `lifetime` runs that background task, and `lifetime.notify` wakes whoever
+ * waits for this feed's fields to change.
  */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Collection } from '../../store/api/collections.ts'
@@ -72,7 +76,7 @@ export class ChangeFeed<Value> {
     this.#lifetime.notify()
   }
 
-  /** Resolves when no later write of the list can go unnoticed. */
+  /** Resolves when the feed has a cursor, so that no later write of the list can go unnoticed. */
   async opened(): Promise<void> {
     await this.#lifetime.until(
       () => this.cursor !== undefined || this.#isClosed || this.failure !== undefined
@@ -123,8 +127,9 @@ export class ChangeFeed<Value> {
   }
 
   /**
-   * Moves the cursor. A skip is reported in the same step, so that the cursor and the scan that
-   * makes up for the skip reach the checkpoint together.
+   * Moves the cursor. A skip is reported in the same step, so that the view's stored checkpoint
+   * gets the new cursor together with the scan that makes up for the skip. With the cursor alone, a
+   * restart would never see the skipped changes.
    */
   #advance({ cursor, isCurrent }: CollectionChanges<Value>): void {
     if (this.#mustSkipToNow && !isCurrent) return

@@ -3,9 +3,10 @@
  * cursor, and its unfinished scan. A *source* is an input list, a *target* is an output list, and a
  * *scrub* is a periodic scan of all lists (`README.md`).
  *
- * Resuming these feeds and scans always finds every stale row, because any later write shows in a
- * feed. Hence any back end may replace the checkpoint without a lease, and an old one only costs
- * more work.
+ * When a checkpoint is saved, each wrong row of the view is either still ahead in one of its feeds,
+ * or in one of its unfinished scans. Any later write shows in a feed too. So resuming from any
+ * checkpoint finds every stale row. Hence any back end may replace the checkpoint without a lease,
+ * and an old one only costs more work.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'
@@ -27,8 +28,8 @@ export interface ListPosition {
 }
 
 /**
- * `layout` and `code` are fingerprints of the view's definition, by which a changed definition is
- * noticed.
+ * `layout` is a fingerprint of which lists the view reads and writes, and `code` is one of the
+ * app's function that computes the rows. By them a start notices a changed definition.
  */
 export interface Checkpoint {
   readonly layout: string

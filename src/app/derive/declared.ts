@@ -103,7 +103,8 @@ export function deriveDeclared(
     keepsScope: audience === 'team',
     listTargets: audience === 'private' ? listUsers : undefined,
     // The option `subgroups` has three states. With `true` the view follows them, and with `false`
-    // it ignores them. Without the option they are listed, but not followed.
+    // it ignores them. Without the option they are listed but not followed, so that the app gets a
+    // warning if there are any.
     listSubscopes: subgroups === false ? undefined : listSubscopes,
     followsSubscopes: subgroups === true,
     tracesHooks: backEnd.traced.includes(tracedName(into))

@@ -52,8 +52,8 @@ export function derive<Source, Value, Group = undefined>(
     new Deriver(realEnvironment, peer, viewOf(own), onError as typeof printDeriveError)
   const { from, fromGroups, into, intoGroups, rows } = own
   const flow = { from: sideOf(from.list, fromGroups), into: sideOf(into.list, intoGroups) }
-  // The scopes come from a collection that has no list name, so nothing tells whether another call
-  // writes the same lists.
+  // `takeOver` compares this call with earlier ones, by the lists that they write. That is
+  // impossible if `intoGroups` is a collection without a list name, so such a call just starts.
   if (flow.into.scopes === undefined) return start()
   // The latest call for these lists runs. An earlier call with another `rows` or another source
   // pauses, and resumes when the latest derivation is stopped.

@@ -3,6 +3,16 @@
  * from input lists (*sources*). It resumes from a checkpoint, follows the change feeds of both
  * sides, and saves new checkpoints. A *rebuild* is a full scan at full speed, and a *scrub* is a
  * throttled one. `README.md` has the design.
+ *
+ * A *row* is an entry of a target. To *reconcile* a source entry is to compute its rows afresh, and
+ * to write those that differ. This class only connects the parts:
+ * - `lists` follows the feeds, and requests a scan when a feed cannot tell what has changed.
+ * - `#reconciler` reconciles one entry, with `index`, which says in which targets it has rows.
+ * - `retries` has the entries that must be reconciled again, as after an outage.
+ * - `#discovery` finds new lists that no feed announces.
+ *
+ * The targets are followed too, because several back ends maintain one view without a lock. If a
+ * slow one writes an outdated row, the others see that write and repair it.
  */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -165,6 +175,8 @@ export class Deriver implements Derivation {
 
   async #save(): Promise<void> {
     const { lists, retries } = this.#dependencies
+    // A checkpoint does not store the retries. If it were saved while one waits, its cursor would
+    // be past that change, and a restart would never make the retry.
     if (this.#header === undefined || retries.size > 0) return
     // The peer reports an outage or a full disk itself, and the previous checkpoint stays valid.
     await this.#checkpoints.save({ ...this.#header, ...lists.positions() }).catch(() => undefined)
@@ -196,7 +208,8 @@ export class Deriver implements Derivation {
   /** Resolves when no work is left. A caller is waiting, so all scrubs run at full speed. */
   async #idle(): Promise<void> {
     const { lifetime, lists, retries } = this.#dependencies
-    // The feed that lagged last is checked first, so that not every page of a feed scans all feeds.
+    // `isIdle` runs after each page of any feed. It first checks the feed that lagged last time,
+    // and so seldom has to go through all feeds.
     let lagging: ChangeFeed<unknown> | undefined
     const isIdle = (): boolean => {
       if (this.#header === undefined || lists.scans.size > 0 || lagging?.isCurrent === false)

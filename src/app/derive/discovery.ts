@@ -34,7 +34,9 @@ export class Discovery {
 
   poll(): void {
     const { view } = this.#dependencies
-    // Another back end may write the first row of a user and crash, most likely during a deploy.
+    // A back end follows a user's list as soon as it writes to it. But another back end may write
+    // the first row of that list and then crash, most likely during a deploy. Only a poll finds
+    // that list, so that its row is checked.
     if (view.listTargets !== undefined) this.#poll(() => this.#findTargets(), 'ever slower')
     if (view.listSubscopes !== undefined)
       this.#poll(() => this.#findSubscopes(), view.followsSubscopes ? 'steady' : 'ever slower')

@@ -3,8 +3,11 @@
  * (*targets*). Whenever the feeds cannot tell which rows are stale, this file requests a scan: a
  * *rebuild* at full speed, or a throttled *scrub*. `README.md` has the table of cases.
  *
- * A *scope* is one list of a collection, such as a team's. It is *named* while the view's
- * `fromGroups` or `intoGroups` includes it (`named-scopes.ts`).
+ * A *scope* is one list of a collection, such as a team's. The view's options `fromGroups` and
+ * `intoGroups` say which scopes it reads and writes. Each is an array of names, or a live list with
+ * an entry for each scope, such as the list of all teams. A scope is *named* while such an option
+ * includes it (`named-scopes.ts`). The app's function also gets that entry, for example to see a
+ * team's members, so rows can depend on it.
  *
  * A *row* is an output entry of the view. A *subscope* is a list nested in a scope, such as
  * `2027-03` in a team. The *checkpoint* is the stored position of each feed and scan, from which
@@ -63,7 +66,10 @@ const bucketOf = (scope: string): string => hashOf(scope).slice(-2)
 export class FollowedLists {
   readonly scans: Scans<FollowedList>
   readonly targets: Map<string, Target> = new Map()
-  /** A counter that rises whenever rows may have become wrong without a change in a feed. */
+  /**
+   * A counter that rises whenever rows may have become wrong without a change in a feed.
+   * `reconciler.ts` trusts its last result for a row only while this counter is unchanged.
+   */
   epoch = 0
   readonly #lifetime: Lifetime
   readonly #view: View
@@ -108,7 +114,8 @@ export class FollowedLists {
       this.#onSourceScopeChange(scope)
     )
     for (const scope of this.#fromGroups.entries.keys()) this.#onSourceScopeChange(scope)
-    // A view with `listTargets` has no `intoGroups`. It opens each target on first use (`target`).
+    // A view into a private collection has a target for each user. It has `listTargets` instead of
+    // `intoGroups`, and opens each target on first use (`target`).
     if (listTargets !== undefined) return
     this.#intoGroups = new NamedScopes(lifetime, intoGroups, scope =>
       this.#onTargetScopeChange(scope)
@@ -128,7 +135,8 @@ export class FollowedLists {
 
   /**
    * Call this once all lists are open. Any other list of the checkpoint has vanished since it was
-   * saved, so the opposite side is scanned.
+   * saved. A vanished source may have left rows behind, which a scan of the targets finds. A
+   * vanished target may lack rows that it should have, which a scan of the sources finds.
    */
   scanForVanished(): void {
     const kinds = new Set([...this.#unopenedPositions.values()].map(({ kind }) => kind))
@@ -143,7 +151,8 @@ export class FollowedLists {
 
   scan(list: FollowedList, kind: ScanKind): void {
     if (list.kind === 'source') this.epoch += 1
-    // A feed without a cursor asks for its scan when it has one.
+    // If the list's feed has no cursor yet, a write during the scan could be missed by both. That
+    // feed requests a scan itself once it has a cursor (`#onFeedSkipped`).
     if (list.feed.cursor !== undefined) this.scans.request(list, kind)
   }
 
@@ -170,7 +179,8 @@ export class FollowedLists {
   }
 
   positions(): Pick<Checkpoint, 'lists' | 'omitted'> {
-    // The digest of an encrypted entry would let a server test guesses of it.
+    // If `fromGroups` is encrypted, the digests of its entries are not stored. A server could
+    // otherwise check a guess of an entry's content against its digest.
     const isEncrypted = 'isEncrypted' in (this.#view.fromGroups ?? {})
     const lists: Record<string, ListPosition> = {}
     for (const list of this.all)
@@ -193,7 +203,8 @@ export class FollowedLists {
     const naming = entries?.has(scope) === true ? { entry, digest: digestOf(entry) } : undefined
     for (const source of [...(this.#sources.get(scope)?.values() ?? [])]) {
       if (source.naming?.digest === naming?.digest) continue
-      // A scope that is back before its last scan has ended needs a new feed.
+      // The scope had stopped being named, and its feed was closed. It is named again before its
+      // last scan has ended, so it is opened anew.
       if (source.naming === undefined) this.#openSource(source.path, naming)
       else {
         source.naming = naming
@@ -265,6 +276,8 @@ export class FollowedLists {
     }
     // A new target lacks rows only if some were left out while its scope was not named.
     if (reason === 'new' && !this.#omittedBuckets.has(bucketOf(list.scope))) return
+    // With `keepsScope`, a row lies in the same scope as its source, so only that scope's sources
+    // can have rows for this target.
     const { keepsScope = false } = this.#view
     for (const source of this.all)
       if (source.kind === 'source' && (!keepsScope || source.path[0] === list.scope))

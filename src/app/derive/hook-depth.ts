@@ -51,7 +51,8 @@ export function depthRecord(entry: EntryKey, write: AcceptedWrite, depth: number
 /** How many hooks in a row have led to the present value of an entry. */
 export async function hookDepthOf(reads: Reads, entry: EntryKey): Promise<number> {
   const { siblings } = await reads.record(entry).catch((error: unknown) => {
-    // The id of a stray row may name no possible source.
+    // The caller derives `entry` from a row's id. If somebody else has put that row into the
+    // derived list, its id may not make a valid key.
     if (hasCode(error, /^ERR_KEY_/)) return { siblings: [] }
     throw error
   })

@@ -38,14 +38,18 @@ export async function eraseFromIndex(
   const read = { ...majorityOf(peer).read, signal }
   const write = { w: majorityOf(peer).write.w, signal }
 
-  /** The entry is read before the row, so a row that a derivation has written again stays indexed. */
+  /**
+   * Takes the user's list out of one index entry, unless that list has the row again. The entry is
+   * read before the row is checked. If a running view writes the row and its index entry after that
+   * check, its write is concurrent with this one, and the merge keeps the user's list in the index.
+   */
   async function removeFrom(id: string): Promise<void> {
     const { value = [], context } = await index.get(id, read)
     if ((await peer.get([`${into}:${scope}`, id], read)).values.length > 0) return
     const others = value.filter(each => each !== scope)
     if (others.length === 0) await index.delete(id, context, write)
-    // A full server takes only deletes, and must still finish the erasure. The erasure's second
-    // pass tries again.
+    // A server whose disk is full takes only deletes, and may refuse this put. The erasure must
+    // finish all the same. The erasure's second pass tries again.
     else await index.put(id, context, others, write).catch(ignoring(/^ERR_QUOTA/))
   }
 

@@ -1,9 +1,10 @@
 /**
  * Gives recent writes priority while a materialized view is rebuilt. `deriver.ts` calls it.
  *
- * A change feed that opens without a cursor skips what is written until it is open. Say that Ada
- * adds an entry in that moment, near the end of a long list. The feed does not report it, and the
- * rebuild's full scan reaches it much later, so she would wait long to see it in the view.
+ * A change feed that opens without a cursor begins at the present, and a full scan (the *rebuild*)
+ * covers all that was written before. Say that Ada adds an entry just before the feed is open, near
+ * the end of a long list. The feed does not report it, and the rebuild's full scan reaches it much
+ * later, so she would wait long to see it in the view.
  *
  * So a quick pass, which decodes no values, finds such entries by their write timestamps, and
  * *reconciles* them: it computes their rows afresh. A wrong clock only changes the order of the

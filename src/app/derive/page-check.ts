@@ -72,8 +72,9 @@ export class PageCheck {
   async #checkSources(source: Source, from: Range['from']): Promise<Range['to']> {
     const { lists, index } = this.#dependencies
     await lists.scopesKnown()
-    // A source list without `naming` is no longer part of the view. It yields no rows, so its
-    // stored rows are all deleted.
+    // `naming` is the entry that makes the source's scope part of the view, such as its team's
+    // entry in the list of all teams. A source list without it has left the view. It yields no
+    // rows, so its stored rows are all deleted.
     const next = source.naming && (await this.#computeRows(source, from))
     const prefix = utf8(source.prefix)
     const range = {
@@ -133,7 +134,10 @@ export class PageCheck {
     await this.#reconcile([...expected.keys()])
   }
 
-  /** `suspect` is the target in which these rows were seen. */
+  /**
+   * `suspect` is a target in which these rows were seen. It is checked too, even if the index does
+   * not list it for them.
+   */
   #reconcile(ids: readonly string[], suspect?: Target): Promise<void> {
     return forEachConcurrently(ids, Math.min(ids.length, repairsAtOnce), async id => {
       if (this.#reconciled.has(id)) return
@@ -143,7 +147,10 @@ export class PageCheck {
   }
 }
 
-/** The ids whose stored value is not the expected one. What stays in `expected` is not stored. */
+/**
+ * Returns the ids whose stored value is not the expected one. It deletes each stored id from
+ * `expected`, so after the last page, `expected` has exactly the ids that are missing.
+ */
 function takeDiffering(
   expected: Map<string, unknown>,
   stored: ReadonlyMap<string, unknown>

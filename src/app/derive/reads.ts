@@ -1,8 +1,13 @@
 /**
- * The reads of a materialized view, which must be at least as new as any change feed. A feed
- * follows one of a list's owners (the peers that store it), so it can announce a write that a
- * quorum lacks, and it announces that write only once. So these reads ask all owners. While one is
- * away they are *degraded*: they take a quorum, and their work is repeated later.
+ * The reads of a materialized view, which must be at least as new as any change feed.
+ *
+ * A feed follows one of a list's owners (the peers that store it), so it can announce a write that
+ * only this owner has so far. The view then reads the entry, to compute its row. A quorum read
+ * could miss that owner and return the old value. The feed announces the write only once, so the
+ * row would stay wrong. Therefore these reads ask all owners.
+ *
+ * While an owner is away, the reads are *degraded*: they take a quorum, and the callers repeat
+ * their work later.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'

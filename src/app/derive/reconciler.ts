@@ -1,13 +1,17 @@
 /**
- * Reconciles a materialized view's rows with one of its input entries (a *source*). The rows lie in
- * output lists (*targets*), one for each *scope*, such as a team or a user.
+ * Reconciles a materialized view's rows with one of its input entries (a *source*): computes the
+ * rows that the source should have, and repairs the stored ones. The rows lie in output lists
+ * (*targets*), one for each *scope*, such as a team or a user.
  *
  * It is level-triggered: a feed or a scan only names the id, and the source and its rows are read
- * anew. Two back ends that passed changes on instead would overtake each other, and the older row
- * could stay for ever.
+ * anew. Several back ends do this at once, without a lock. If each wrote the value that its feed
+ * had brought, a slow back end could write the row for Ada's first edit after a fast one had
+ * written that for her second, and the older row would stay. Here that late write shows in the
+ * target's feed, and the row is reconciled again (`rowChanged`).
  *
- * A row's id is the `prefix` of its source list and the entry's id. A source's `naming` is the
- * entry that names its scope, such as a team's members. Without it, the source should have no rows.
+ * A row's id is the `prefix` of its source list, followed by the entry's id. A source list's
+ * `naming` is the entry that makes its scope part of the view, such as its team's entry in the list
+ * of all teams, which has the members. Without it, the source should have no rows.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Author } from '../../store/extension/write-author.ts'
@@ -143,9 +147,10 @@ export class Reconciler {
     if (from === undefined) gauges.sources.set(id, 0)
     const naming = from?.naming
     const rows = from ? this.wantedRows(from, source.id, value) : new Map<string, unknown>()
-    // The `author` of the row's write carries on the chain of hooks that has led to it
-    // (`#authorOf`). A hook may have written the source, or the row itself, so both count as
-    // `causes`.
+    // A *hook* is an app's function that runs after a write, and may write again. To end loops,
+    // each write says how many hooks in a row have led to it. The row's write inherits that count
+    // from its `causes` (`#authorOf`): the source, and the row itself if somebody has written to
+    // it.
     const causes = suspect === undefined ? [source] : [source, { list: suspect.list.list, id }]
     let authorRead: Promise<Author | undefined> | undefined
     const author = (): Promise<Author | undefined> => (authorRead ??= this.#authorOf(causes))
@@ -155,7 +160,8 @@ export class Reconciler {
     const outcomes: Outcome[] = []
     await forEachConcurrently([...scopes], scopesAtOnce, async scope => {
       const target = lists.target(scope)
-      // A scope that has left `intoGroups` keeps its rows, so it stays in the index.
+      // The view no longer writes this scope. Its rows are left as they are, so it stays in the
+      // index.
       if (target === undefined) return
       const outcome = await this.writer
         .repair({ target, id, wanted: rows.get(scope), source, run, author })
@@ -164,10 +170,13 @@ export class Reconciler {
       if (!rows.has(scope) && !isUnfinished(outcome)) scopes.delete(scope)
     })
     const remaining = [...scopes].sort()
+    // After a row was created, the index entry is written even if it looks right. Another back end
+    // may be removing that scope at the same time, and only a concurrent write keeps it there.
     if (outcomes.includes('created') || !isSameValue(remaining, indexed.scopes))
       await indexed.replace?.(remaining)
-    // If the entry that names the scope (such as a team's members) has changed meanwhile, its scan
-    // may have passed before these writes. The repair then runs again.
+    // If the source's `naming` has changed meanwhile, as when a member has left the team, these
+    // writes used the old one. That change starts a scan, but the scan may have passed this id
+    // before the writes. So the repair runs again.
     return from?.naming === naming ? outcomes : this.#repairRows(id, suspect, run)
   }
 

@@ -2,6 +2,10 @@
  * Writes or deletes one row of a materialized view, if it differs from its computed value. It also
  * detects flapping, as when two versions of the app overwrite each other's rows during a deploy.
  * Then it backs off, and reports the conflict.
+ *
+ * A *row* is an entry of one of the view's output lists (its `target`), and is computed from an
+ * input entry (its `source`). `reconciler.ts` computes the wanted value, and calls `repair`. Each
+ * such computation is a *reconciliation*, and has a sequence number, `run`.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -52,8 +56,9 @@ const steadyMs = 60_000
 /** The errors that the row's own key or value causes, so that no later write of it can succeed. */
 const permanentErrorCodes = /^ERR_(?:VALUE|KEY)_/
 /**
- * Two back ends may write a row at once, from different states of its source. The losing value is
- * then only out of date, and nothing for a user to review.
+ * Write options under which concurrent values of a row are settled by last-write-wins, and not kept
+ * as conflicts. Two back ends may write a row at once, from different states of its source. The
+ * losing value is then only out of date, and nothing for a user to review.
  */
 const asComputed = {
   [resolutionOption]: { conflicts: [], isLastWriteWins: true } satisfies Resolution

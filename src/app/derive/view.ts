@@ -19,7 +19,11 @@ export const ownList = ''
 /** A list of sources: its scope, and then its subscopes, as in `['firm', '2027-03']`. */
 export type SourcePath = readonly [scope: string, ...subscopes: string[]]
 
-/** The options of `derive`, and what only a model can tell. */
+/**
+ * The options of `derive`, where `fromGroups` and `intoGroups` say which scopes are read and
+ * written. The fields from `keepsScope` on are set only for a view that is declared with a model
+ * (`declared.ts`).
+ */
 export interface View {
   readonly from: Lists<unknown>
   readonly fromGroups?: ScopeNames | undefined

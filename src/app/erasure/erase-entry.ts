@@ -1,7 +1,11 @@
 /**
- * `eraseEntry`: erases one entry, and the copies of its values that the library has made. Those are
- * in its history, its shared text, the queued change events for hooks, and the rows of derived
- * lists.
+ * `eraseEntry`: erases one entry, and the copies of its values that the library has made. It runs
+ * in a back end. The copies are in:
+ * - the entry's *history*, its audit log, which has a record for each write;
+ * - its *shared text*, a collaborative document, whose edits are in a list of their own (`logOf`);
+ * - the queued *change events*, from which back ends call the app's *hooks* (triggers) and write
+ *   missing history records;
+ * - the rows that *derived lists* (materialized views) have computed from it.
  */
 import { addressListOf } from '../../dynamo/core/move-traces.ts'
 import { logOf } from '../../dynamo/core/document-log.ts'
@@ -54,8 +58,9 @@ export async function eraseEntry(
     const { hadEvents } = await eraseOnce(peer, collection.list, id)
     const derivedRows = async () =>
       (await deriveHooksOf(peer).rowsWithHistory?.([collection.list, id])) ?? []
-    // A history record may still be on its way: from a change event, from another server, or for the
-    // delete of a derived row.
+    // A history record may still be written after that first pass: by a back end that had already
+    // read a change event, by another server, or for the delete of a derived row. Unless all three
+    // are ruled out, a second pass follows after a pause.
     const isAlone = peer.members().every(({ self }) => self)
     if (!hadEvents && isAlone && (await derivedRows()).length === 0) return
     await pause(realEnvironment, lastWritesMs)
@@ -82,15 +87,15 @@ async function eraseRow(peer: Peer, list: string, id: string): Promise<void> {
 }
 
 /**
- * Deletes the entry, then its change events, and then its history records, because each can still
- * produce the next.
+ * Deletes the entry, then its change events, and then its history records, in that order. An entry
+ * can still cause an event, and an event can still cause a history record.
  */
 async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEvents: boolean }> {
   const { read, write } = majorityOf(peer)
   const key = keyBytes([list, id])
   const { siblings, context } = await peer.get(key, read)
-  // An expired value reads as deleted, but is still deleted here. Its later cleanup would copy it
-  // into the history.
+  // An expired value reads as deleted, but is still deleted here. Otherwise the store would delete
+  // it later, as an ordinary write, whose history record would have the value.
   if (siblings.length > 0) await peer.delete(key, context, write)
   await peer.deleteList(logOf(key), { w: write.w })
   await eraseAddress(peer, list, id)
@@ -107,7 +112,7 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     await peer.delete(event.key, event.context, write)
   })
 
-  // The record of a stuck hook has its error, which may quote the entry.
+  // A hook that keeps failing is listed as *stuck*, with its error, which may quote the entry.
   const stuck = stuckNameOf(strand)
   await forEachIn(peer, stuckList, { from: `${stuck}:`, to: `${stuck};` }, async record => {
     await peer.delete(record.key, record.context, write)

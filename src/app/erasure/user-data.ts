@@ -133,7 +133,8 @@ export class UserData {
     await peer.deleteList(devicesListOf(user), options)
     for (const name of memberships?.rules.private.keys() ?? [])
       await eraseFromIndex(this.#dependencies, name, user)
-    // Her quota counter has her name, and goes when it is 0.
+    // The stored counter of her quota has her name in its key. A recount finds 0 bytes, and so
+    // deletes it.
     await this.#dependencies.counts?.recount(`user:${userGroup(user)}`)
   }
 

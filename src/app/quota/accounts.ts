@@ -37,8 +37,10 @@ export const growthOf = ({ key, before, after }: CheckedWrite): number =>
   entryCost(key, valuesOf(after)) - entryCost(key, valuesOf(before))
 
 /**
- * Returns the account of a list, a key or a group of files of this name. A back end may give a team any id,
- * but an id that a page has made is charged to its founder until `isTeam` holds.
+ * Returns the account of a list, a key or a group of files of this name. The id of a team that a
+ * page has created contains its founder's hash, and such a team is charged to the founder until
+ * `isTeam` says that a server knows it. Any other id was chosen by a back end, and is charged to
+ * its team at once.
  */
 export function accountOf(
   rules: CheckedRules,
@@ -52,7 +54,8 @@ export function accountOf(
   if (!rules.teamCollections.has(collection)) return undefined
   const team = teamOfName(name)
   // A team id that a page has made begins with 19 digits of its founder's hash. Up to 7 digits of
-  // her generation and a backslash follow. All digits are in base 36.
+  // her *generation* follow, which is an epoch number (`../model/ids.ts`), and then the backslash
+  // that escapes the id's colon. All digits are in base 36.
   const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(scope)?.[1]
   if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`
   return team === undefined ? undefined : `team:${team}`

@@ -7,7 +7,12 @@
  * 2. Any other change, such as an expiry or a back end's write, has an unknown size. It requests a
  *    *recount*, a full scan of the account that corrects the counter (`recounts.ts`).
  *
- * Files and history records have counters of their own in the account's row (`stored.ts`).
+ * Files and history records have counters of their own in the account's row (`stored.ts`). A
+ * *group* of files is a name under which files are stored, like that of a list, and tells their
+ * account. A page can fill a new team before any server knows it, and that data is charged to the
+ * account of the team's *founder* until then.
+ *
+ * Each server runs this class, and they share the ledger.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -121,14 +126,17 @@ export class Counts {
     const id = toMapKey(key)
     const account = this.#openForChange(name)
     const bytesMax = this.bytesMaxOf(name) ?? Infinity
-    // If the client is this server itself, the write came over HTTP. That write is validated before
-    // it is made, and may then replace less than expected. So what it frees is left to a recount.
+    // If the client is this server itself, the write came over HTTP. Such a write is validated
+    // before it is made, on the assumption that it replaces all of the key's values, and it may
+    // then replace fewer. So only its growth is counted now, and what it frees is left to a
+    // recount.
     const isOverHttp = client === this.#dependencies.peer.peerId
     const local = this.#localStateOf(account)
     if (!isOverHttp) this.#expect(id, local, bytes)
     this.ledger.add(account, isOverHttp ? Math.max(bytes, 0) : bytes, bytesMax)
-    // With `mayLag`, other owners may have writes that this one lacks, so two servers may each
-    // subtract the same entry.
+    // With `mayLag`, other owners may have writes that this one lacks. If Ada deletes an entry
+    // through one server, and Ben through another that has not heard of that, both subtract its
+    // size. The count would be too low, so a recount follows when such bytes add up.
     if (mayLag && bytes < 0) local.doubtfulFreedBytes -= bytes
     const mayHaveFreedUncounted = isOverHttp && bytes <= 0
     const mayBeFarTooLow = local.doubtfulFreedBytes > bytesMax / 4
@@ -154,7 +162,7 @@ export class Counts {
       const countedBytes = bytesIn(this.ledger.get(name)?.row[filesCellOf(user)]) ?? 0
       if (bytes === countedBytes) continue
       this.ledger.set(this.#openForChange(name), filesCellOf(user), bytes)
-      // Another server may have taken a file of hers since the listing.
+      // Another server may have stored a file of hers since `groups` was listed.
       this.#recounts.request(name, { user })
     }
   }
@@ -169,8 +177,9 @@ export class Counts {
   }
 
   /**
-   * Returns a team's account, after any first or quick recount, or `undefined` if there is no such
-   * team.
+   * Returns a team's account, or `undefined` if there is no such team. If the account has never
+   * been counted, this counts it first. Otherwise it waits for a pending recount only if the last
+   * one was quick.
    */
   async team(team: string): Promise<Account | undefined> {
     const name = `team:${team}` as const
@@ -344,9 +353,9 @@ export class Counts {
     const { added, subtracted } = this.#localStateOf(account)
     const estimateBefore = account.entryBytes
     const subtractedBefore = subtracted.stored
-    // The scan may miss a write that is validated and not stored yet. That write may also fail, and
-    // must not use up quota for good. So this recount allows for its bytes, and the next one takes
-    // it as stored.
+    // The scan may miss a write that is validated and not stored yet, so this recount lets the
+    // count exceed the scan by those bytes. But that write may also fail, and must not use up quota
+    // for good. So it stops counting as in flight here, and the next recount believes its own scan.
     const inFlight = added.validated - added.stored
     added.stored = added.validated
     const measured = await this.#measure(account, 'entries')

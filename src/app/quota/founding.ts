@@ -19,8 +19,8 @@ type Founded = readonly (readonly [team: string, atMs: number])[]
 const foundingMs = 600_000
 const dayMs = 86_400_000
 /**
- * How many teams a user may create and delete in a day, beyond her quota. Each costs the servers a
- * tombstone for good, and its keys for a day.
+ * How many teams a user may create and delete in a day, beyond her quota. That is limited because a
+ * deleted team leaves the tombstone of its state for good, and those of its entries for a day.
  */
 const deletedInDayMax = 10
 
@@ -36,7 +36,7 @@ export async function reserveTeamSlot(
   if (foundedMax === 0) return 'no founding'
   const key = `${reservedKeys.teamState}founded:${hashOf(user)}`
   const nowMs = Math.floor(realEnvironment.wallMs())
-  // She may have founded these before the app had the quota.
+  // The user may have founded teams before the app had this quota. They get their slots here.
   const foundedEarlier = membershipsIn(await memberships.rowsOfUser(user))
     .filter(({ id }) => generationOf(id, user) !== undefined)
     .map(({ id }) => [id, 0] as const)

@@ -46,8 +46,9 @@ export interface InnerTeamServer extends TeamServer<AppRules> {
   readonly memberships: Memberships
   readonly enforcement: Enforcement
   /**
-   * `isTeamOfFile` is given for the request for a file. It leaves out the teams that the request is
-   * not about, and so saves their reads.
+   * The handler for files passes `isTeamOfFile`, which is true for the teams that its request is
+   * about. The grants then leave out the user's other teams, which saves reading their lists of
+   * members.
    */
   grantsOf(
     this: void,
@@ -77,7 +78,8 @@ export function serveTeamsOn(
   }
   const enforcement = enforceRules(namesUnder, peer, rules, options.onError && report)
   const { counts } = enforcement
-  // An app may give an object of its own, which only erases files.
+  // `shareWith` lets the files handler and the quota counters count a team's space together. It may
+  // be missing, because an app may pass an object of its own as `files`, which only erases.
   const { shareWith } = Object(files) as Partial<InnerFilesHandler>
   const filesOf = shareWith?.(spacesOf(memberships, counts))
   if (counts !== undefined) counts.filesOf = filesOf
@@ -230,7 +232,8 @@ async function grantsOf(
     ...teams.map(({ id, listedRole }) => [id, listedRole] as const)
   ]
   const lastEnded = lastEndedGeneration(rules, user, roles, { currentGeneration, restoredMs })
-  // A new generation needs a majority. Without one, the user only cannot found a team offline.
+  // Beginning a new generation needs a majority. Without one, the user still logs in, and only gets
+  // no grants for creating (*founding*) teams.
   const beginGeneration = async (): Promise<number | undefined> =>
     isIsland ? undefined : memberships.endGeneration(user, lastEnded).catch(unlessFull)
   const generation = lastEnded < currentGeneration ? currentGeneration : await beginGeneration()
@@ -255,16 +258,18 @@ function lastEndedGeneration(
   const hasLostFounderRole = roles.some(
     ([team, role]) => role !== founderRole && generationOf(team, user) === currentGeneration
   )
-  // A backup may have a generation that had ended. A new generation's number is the time in
-  // seconds, so all those from before a restore are below the restore's second, and count as ended.
-  // A restore to the latest point of a continuous backup loses no removal, and needs none of this.
+  // Say that Ada is removed from a team that she has created, which ends her generation, and that
+  // the servers are then restored from an earlier backup. That generation would be current again. A
+  // new generation's number is the time in seconds, so all those from before a restore are below
+  // the restore's second, and they all count as ended. A restore to the latest point of a
+  // continuous backup loses no removal, and needs none of this.
   const endedByRestore = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
   return hasLostFounderRole ? Math.max(currentGeneration, endedByRestore) : endedByRestore
 }
 
 /**
- * Ignores a full server, because a user must get in to free space there. She cannot create a team
- * offline meanwhile.
+ * Ignores the error of a server whose disk or key limit is full, because a user must be able to log
+ * in, to free space there. She cannot create a team offline meanwhile.
  */
 function unlessFull(error: unknown): undefined {
   if (isStoreError(error) && ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code)) return undefined

@@ -51,8 +51,8 @@ export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Li
     const { entries, isKnown, error } = rows.snapshot()
     const wanted = rightsIn(entries)
     if (isKnown) granted ??= wanted
-    // The ticket is also renewed when the user has lost a right, because a restore can take a right
-    // away and leave her ticket valid.
+    // The ticket is also renewed when the user has lost a right. A back end normally revokes her
+    // tickets then, but a restore from a backup can take a right away and leave her ticket valid.
     const isTicketOutdated = isKnown && textOf(wanted) !== textOf(granted ?? wanted)
     if (isTicketOutdated && !isRenewing) void renew(wanted)
     const { generation, roles } = granted ?? wanted
