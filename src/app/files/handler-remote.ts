@@ -2,8 +2,11 @@
  * The HTTP client with which a device uploads and downloads files. It talks to the app's *handler*
  * (`server/handler.ts`), or to S3 by the URLs that the handler signs. Before an upload, a device
  * asks for a *plan*, which says where the bytes go and how many have arrived. So a file that is
- * refused, or is stored already, costs no bytes, and one that was interrupted resumes. A *row* is
- * the device's record of one file.
+ * refused, or is stored already, costs no bytes, and one that was interrupted resumes.
+ *
+ * The device's upload queue (`src/files/`) calls this class. A *row* is that queue's record of one
+ * file. The *storage* is the server's folder or bucket. A *foreign answer* is one that does not
+ * come from the handler or from S3, such as a login page.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { fieldsOf } from '../../dynamo/core/text/json-fields.ts'
@@ -55,8 +58,9 @@ const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
 const planBytesMax = 256 * 1024
 
 /**
- * A session's listener for failed requests, keyed by its peer, since the login may have ended. The
- * listener returns the error with which the request fails.
+ * By peer, a session's listener for failed requests. A request may have failed because the user's
+ * login has ended, which only the session can find out. The listener returns the error with which
+ * the request then fails.
  */
 export const failureListeners: WeakMap<object, (error: StoreError) => Promise<StoreError>> =
   new WeakMap()
@@ -167,7 +171,8 @@ export class HandlerRemote implements Remote, Catalog {
         failure = error
       }
       // Only a new plan proves that the file is stored. The upload's own status does not, because a
-      // login page also answers 200, and the device may drop its only copy next.
+      // login page also answers 200. The proof matters, since the device may next drop its copy,
+      // which could be the only one.
       plan = await this.#planUpload(row, ended)
       if (!plan.isStored && (plan.offset ?? 0) <= offset) throw failure
     }
@@ -200,7 +205,9 @@ export class HandlerRemote implements Remote, Catalog {
         if (position > bytes) throw otherSize()
         await onPart(wanted)
       }
-      // A proxy can end a cut answer as if it were whole. Only a stated length tells them apart.
+      // A proxy can end a cut answer as if it were whole. If the answer stated its length and all
+      // of that has arrived, the stored file really is shorter. Otherwise the download counts as
+      // broken off.
       if (position < bytes)
         throw position === statedBytes ? otherSize() : new Error('The download broke off.')
     })
@@ -219,7 +226,8 @@ export class HandlerRemote implements Remote, Catalog {
     const s3Response = await fetch(url, { signal, cache: 'no-store', headers }).catch(
       (error: unknown) => {
         if (offset === 0) throw error
-        // The CORS settings of a bucket may not allow the range.
+        // The CORS settings of a bucket may not allow the header `range`, so the whole file is
+        // requested instead.
         return fetch(url, { signal, cache: 'no-store' })
       }
     )

@@ -26,7 +26,8 @@ export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions)
 
 /**
  * Names new files `USER/GROUP/RANDOM`. Here a *group* is a unit of access to files, such as a
- * team's list. The group's name is checked first, and the path is drawn when the file is stored.
+ * team's list. The outer function checks the group's name at once. The inner one chooses the random
+ * part, and is called when the file is stored.
  */
 const randomPaths =
   (user: string): PathOf =>

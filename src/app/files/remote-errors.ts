@@ -32,8 +32,9 @@ export function errorOf(status: number, text: string): StoreError {
         'Raise its limit on bodies, such as client_max_body_size of nginx.',
       { isOfProxy: true }
     )
-  // An app's own middleware may refuse with a status alone, and no JSON. But a 403 with an HTML
-  // page comes from a proxy or a login, and does not count as the app's refusal.
+  // An app's own middleware may refuse with a status alone, and no JSON. `isOfGuard` marks that, so
+  // that a session can check whether the login has ended. But a 403 with an HTML page comes from a
+  // proxy or a login, and does not count as the app's refusal.
   const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
   return isRefusal
     ? error(`The request for the file was answered with ${status}.`, { isOfGuard: true })

@@ -185,9 +185,10 @@ export class Ledger {
       account.name,
       old => (row = withoutObsoleteCells(merged([old ?? {}, localCells])))
     )
-    // This server forgets its cells of files once they are saved. The row drops such a cell at 0
-    // bytes, and a local copy would bring it back. It also forgets its additions to an earlier
-    // recount.
+    // This server now forgets two kinds of its own cells. One is a cell of files that has just been
+    // saved: another server may set it to 0, which drops it from the row, and the local copy would
+    // then bring the old count back. The other is its additions to an earlier recount, which no
+    // longer count.
     const remainingCells = Object.entries(account.localCells).filter(([name, cell]) =>
       isFilesCell(name) ? cell !== localCells[name] : !isOutdated(account.row, name)
     )

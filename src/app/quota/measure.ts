@@ -26,8 +26,10 @@ export interface MeasureDependencies {
  */
 const page = { limit: 128, bytesMax: 1_000_000 }
 /**
- * Matches what follows a founder's hash in the name of a team that she has created
- * (`../model/ids.ts`): her generation in base 36, a backslash, and a separator or the end.
+ * A user who creates a team (its *founder*) can fill it before any server knows it, and that data
+ * is charged to an account of her own. The team's id begins with her hash and her *generation*, an
+ * epoch number (`../model/ids.ts`). This matches what follows the hash in a list's name: any
+ * generation in base 36, a backslash, and a separator or the end.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
@@ -62,8 +64,8 @@ export async function measuredBytes(
   isTeam: (team: string) => Promise<boolean>
 ): Promise<number> {
   const { peer, rules, namesUnder, signal } = dependencies
-  // `rest` is a pattern that a name must match after the prefix. Only the account of a *founder*,
-  // the user who creates a team, needs one.
+  // `rest` is a pattern that a name must match after the prefix. Only a founder's account needs
+  // one.
   const rest = account.startsWith('founder:') ? anyGeneration : undefined
   const prefixes = prefixesOf(rules, account).filter(
     name => isHistory(name) === (what === 'history')

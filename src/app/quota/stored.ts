@@ -1,6 +1,7 @@
 /**
  * The stored usage of each quota account, such as a team (`accounts.ts`): a map of last-write-wins
- * cells, which only servers write.
+ * cells, which only servers write. A server adds the size of each write as it goes, and a full scan
+ * of the account sometimes *counts* it anew.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'

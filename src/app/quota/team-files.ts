@@ -14,8 +14,9 @@ import type { Counts, FileGroups } from './counts.ts'
 import { rolesIn } from './measure.ts'
 
 /**
- * A refused upload costs a read for each team of its user, so only this many of her largest are
- * checked.
+ * Before an upload is refused for its user's own quota, `inaccessibleBytes` reads the members of
+ * each team in which she has files. To bound that cost, it checks only this many teams, those with
+ * the most bytes.
  */
 const teamsCheckedMax = 32
 

@@ -13,8 +13,8 @@ import type { WriteProblem } from './types.ts'
 
 export function stateOfDevice(peer: Peer): Live<SyncState> {
   const writes = peer.sync()
-  // A closed file queue leaves the peer's parts, but what it has not sent is still unsent. So the
-  // first parts always count.
+  // When the file queue is closed, it is taken out of the peer's parts, but what it has not sent is
+  // still unsent. So the parts that exist at this call go on counting after they have left.
   const first = peer.parts().snapshot()
   return following([writes, changesOfParts(peer)], () => {
     const parts = [...first, ...peer.parts().snapshot()]

@@ -53,7 +53,8 @@ export class AppServer {
 
   /**
    * The headers of each request: the app's own, the user that the page expects, and which server
-   * the browser's data came from. By the last, a server can tell that it has lost that data.
+   * the browser's data came from. A server that has lost its data folder has a new key, so by that
+   * last header it can tell that it lacks the browser's data.
    */
   async headers(user: string | undefined): Promise<Record<string, string>> {
     const own = user === undefined ? {} : { [userHeader]: encodeURIComponent(user) }
@@ -129,7 +130,10 @@ export class AppServer {
   }
 }
 
-/** A request that the browser blocks fails just like one to a box that is switched off. */
+/**
+ * A browser may block the request of an https page to an http server. That fails just like a
+ * request to a server that is switched off, so the error names this possibility.
+ */
 function mixedContentHint(url: string): string {
   return url.startsWith('http:') && globalThis.location?.protocol === 'https:'
     ? " From https, that also needs the browser's permission to reach the local network."

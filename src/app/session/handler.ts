@@ -109,6 +109,8 @@ export function sessionHandlerOn<Extra>(
    */
   async function askLogin(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
     const mode = islandModeOf(peer)
+    // An island cannot hear of users who have lost their access, so it admits users only for a
+    // limited time. After that its mode is `'expired'`.
     if (mode.state === 'expired')
       throw new HttpError(
         503,
@@ -144,12 +146,16 @@ export function sessionHandlerOn<Extra>(
       const { user, limits } = identity
       const grants = [...identity.grants, ...grantsOfSender(senderOf(user, peerId))]
       const { id: island } = islandModeOf(peer)
+      // An island marks its tickets with a grant that has its id, which makes them valid only
+      // there.
       if (island !== undefined) grants.push({ prefix: islandGrantPrefix(island), read: true })
       const signedRights = rightsTextOf(identity, island)
       const terms = { cluster: peer.cluster, peerId, grants, limits }
       // Signing comes first, because it checks the peer id, and a malformed one must not be
       // recorded.
       let ticket = issueTicket(key, { ...terms, lifetimeMs })
+      // If the device cannot be recorded, other servers could not end its ticket, so it gets a
+      // short one.
       const allowedMs = await devices.add(user, peerId)
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
       // The login is asked again, against this race: the grants are read, the app changes them and

@@ -90,7 +90,8 @@ export class LoginMemory {
     const signedOutText = key === this.#urlKey ? '{}' : undefined
     writeItem(key, login === 'signed out' ? signedOutText : text)
 
-    // What else the browser keeps of a login must follow the new state.
+    // Three other things follow the new state: the cookie that tells the server of an unfinished
+    // sign-out, the list of this origin's apps, and the private pages in the back/forward cache.
     const name = this.#cluster || (cluster ?? '')
     markSigningOut(url, name, login === 'signing out' ? remembered.user : undefined)
     if (login === 'signed out') forgetLoneApp(url, name)

@@ -60,7 +60,8 @@ export class Login {
     }
 
     const remembered = memory.read()
-    // Another tab has completed Ada's sign-out while this request ran, and the answer names Ada.
+    // Another tab has completed Ada's sign-out while this request ran, and yet the answer names
+    // Ada. Either the answer is just old, or it has renewed her session cookie.
     if (remembered.login === 'signed out' && isSigningOut(before, account))
       return (await this.#endRevivedLogin(before)) ? undefined : this.account()
     // The user has signed out here, and the server has yet to end her login.
@@ -91,12 +92,15 @@ export class Login {
     const ticket = await this.server
       .ticket(account.user, peerId, signal)
       .catch(async (error: unknown) => {
-        // A middleware may have turned the request away. So may a filter that refuses each POST.
+        // An authentication middleware may have turned the request away because the login has
+        // ended. But a filter that refuses each POST looks the same, so a GET checks the login.
         if (!signal.aborted) await this.#checkLogin(account.user).catch(() => undefined)
         throw error
       })
     if (ticket === undefined) {
-      // A token may just have been replaced, or somebody else may be logged in.
+      // The server says that this user is not logged in. The app's token may just have been
+      // replaced, or somebody else may be logged in, so the server is asked once more. If that
+      // fails too, the login counts as ended.
       await this.#checkLogin(account.user).catch(() => this.#recordEnd(account.user, undefined))
       throw new StoreError('ERR_NOT_ADMITTED', 'the login has ended')
     }
@@ -107,8 +111,10 @@ export class Login {
 
   /**
    * Refines the error of a failed request for a file, by asking whether the user is still logged
-   * in. For a middleware's 403 it waits for the answer: if the login has merely ended, the file
-   * does not count as refused.
+   * in. Usually that check runs in the background. But a 403 from an authentication middleware
+   * (`isOfGuard`) may mean "not logged in" as well as "forbidden", so then this waits for the
+   * check. If the login has merely ended, the error says so, and the file waits for the next login
+   * instead of counting as refused.
    */
   async explained(user: string, error: StoreError): Promise<StoreError> {
     const { code, details } = error
@@ -124,7 +130,10 @@ export class Login {
     return new StoreError('ERR_NOT_ADMITTED', 'The login has ended.', { cause: error })
   }
 
-  /** Rows that were rendered for anybody but this user leave the screen. */
+  /**
+   * A server-rendered page comes with rows of data for one user. This says who is logged in, so
+   * that rows which were rendered for anybody else leave the screen.
+   */
   tellRenderedRows(user: string | undefined): void {
     recordLogin(this.#cluster ?? '', user)
   }
@@ -139,9 +148,10 @@ export class Login {
   }
 
   /**
-   * Calls the app's `logOut`. Only the server can end a login, and some libraries hide that they
-   * have not reached it, so this checks that it is reachable. That check comes first, because other
-   * libraries leave the page, which ends all requests.
+   * Calls the app's `logOut`. Only the server can end a login, and some login libraries resolve
+   * even if they have not reached it. So the sign-out counts as complete only if a request of this
+   * class has reached the server. That request is made before `logOut`, because other libraries
+   * navigate away from the page, which would end it.
    */
   async logOut(): Promise<void> {
     const before = this.memory.read()

@@ -18,8 +18,9 @@ export const knownDataHeader = 'dynamesh-known-data'
 /**
  * In this header a page says when the key of that authority was made. Say that the server runs for
  * an hour without its volume, and makes a new key in the empty folder. A browser whose first visit
- * is in that hour knows a newer key than the volume's. By this header it is let in when the volume
- * is back.
+ * is in that hour knows a newer key than the volume's. When the volume is back, that browser's key
+ * is unknown to the server, which would take that for a loss of its data, and refuse the browser.
+ * This header shows that the browser's key is the newer one, so it is let in.
  */
 export const knownSinceHeader = 'dynamesh-known-since'
 

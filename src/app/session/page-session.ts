@@ -120,7 +120,8 @@ export class PageSession {
   async #showEnded(session: Session, signal: AbortSignal): Promise<void> {
     do {
       await until(session.sync(), state => state !== 'saving', signal)
-      // The app's next call begins as soon as its last one has resolved.
+      // The app may begin another call as soon as its last one has resolved. This pause lets it, so
+      // that the loop sees that call too.
       await pause(realEnvironment, 0, signal)
     } while (session.sync().snapshot() === 'saving' && !signal.aborted)
     if (!signal.aborted && session.login().snapshot() === 'ended') this.#show({ login: 'ended' })
@@ -141,8 +142,8 @@ export class PageSession {
     const error = isStoreError(cause)
       ? cause
       : new StoreError('ERR_INTERNAL', 'The session could not be opened. See the cause.', { cause })
-    // The memory says 'signed out' at a first visit too, whose user may well be logged in. So that
-    // state is shown as unknown.
+    // A browser that remembers nothing, as at a first visit, also reads as 'signed out', although
+    // its user may well be logged in. So that state is shown as unknown.
     const login = this.#loginWithoutSession()
     this.#show({ login: login === 'signed out' ? undefined : login, error })
     if (error.code !== 'ERR_NETWORK') return

@@ -1,4 +1,11 @@
-/** Opens the peer, the actions and the files of whoever is logged in, and signs that user out. */
+/**
+ * Opens a *session* in a page: the peer, the actions and the files of whoever is logged in. It also
+ * signs that user out. `login.ts` finds out who is logged in, and fetches her tickets.
+ *
+ * A sign-out has two steps. First the user's data is deleted from the browser, which is called
+ * *forgetting* the peer. The login's state is then `'signing out'`, until the app's `logOut` has
+ * ended the login at the server. Offline, that second step is retried later.
+ */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { hooksOf } from '../../store/extension/hooks.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -123,7 +130,9 @@ class UserSession implements Session {
     )
     this.#loginState = following([login.memory.changes, peer.stopped()], () => this.#readLogin())
     const { signal } = this.#closed
-    // This listener is the first, so no screen says 'signed out' before the login has ended.
+    // This subscribes to the peer's stop before anything else does, so that `#peerStopped` records
+    // the state 'signing out' first. Otherwise the screen would say 'signed out' for a moment,
+    // although the login has not ended at the server.
     signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
     signal.addEventListener('abort', this.#followLogin())
     addEventListener('beforeunload', this.#beforeUnload, { signal })
@@ -145,7 +154,8 @@ class UserSession implements Session {
     new OptionReader('signOut options', options, ['force', 'timeoutMs']).finish()
     this.#signOuts += 1
     // A forced sign-out does not wait by default. The user has agreed to lose the work that is
-    // unsent now. Work that the device accepted during a wait could be lost too, without a warning.
+    // unsent now. During a wait she could make further edits, which might be lost too, and she has
+    // not agreed to that.
     const timeoutMs = options?.timeoutMs ?? (options?.force === true ? 0 : undefined)
     const result = await this.peer
       .forget({ ...options, timeoutMs })
@@ -169,7 +179,11 @@ class UserSession implements Session {
     return !isDue()
   }
 
-  /** Somebody else may have logged in meanwhile, so each attempt first asks who that is. */
+  /**
+   * Retries the `logOut` until it succeeds. Somebody else may have logged in meanwhile, and must
+   * not be logged out. So each attempt goes through `account`, which asks the server who is logged
+   * in, and calls `logOut` only if that is still the user who has signed out.
+   */
   async #logOutLater(): Promise<void> {
     const { signal } = this.#closed
     for (let failures = 1; ; failures++) {

@@ -17,12 +17,17 @@ const lifetimeSeconds = 400 * 86_400
 const nameOf = (cluster: string, authority?: string): string =>
   `dynamesh-signing-out-${toHex(utf8(cluster))}${authority === undefined ? '' : `-${toHex(utf8(authority))}`}`
 
-/** Sets the cookie of the app at `url`, or removes it if `user` is `undefined`. */
+/**
+ * Sets the cookie of the app at `url`, or removes it if `user` is `undefined`. If it is the only
+ * app of this cluster name that the browser knows, the cookie has the *plain* name, without an
+ * authority.
+ */
 export function markSigningOut(url: string, cluster: string, user: string | undefined): void {
   const apps = appsOf(cluster)
   if (apps.every(app => app.url === url)) return setCookie(nameOf(cluster), user)
   const own = apps.find(app => app.url === url)
-  // The first app may have set the plain cookie before a second app came.
+  // The app that this browser met first has no `suffix`. It may have set the plain cookie while it
+  // was the only one.
   if (own?.suffix === '') setCookie(nameOf(cluster), undefined)
   if (own !== undefined) setCookie(nameOf(cluster, own.authority), user)
 }

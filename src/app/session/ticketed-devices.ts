@@ -114,7 +114,8 @@ export class TicketedDevices {
   }
 
   async #itemsOf(list: string, quorum: { r?: number; sloppy?: boolean }): Promise<string[]> {
-    // Requests to several app servers at the same moment can exceed the limit together.
+    // This reads far more items than a user may have devices. A device has an item for each period,
+    // and requests to several app servers at the same moment can exceed the limit together.
     const { entries } = await this.#peer.range(list, { ...quorum, limit: 10 * devicesOfUser.most })
     return entries.map(({ itemText = '' }) => itemText)
   }

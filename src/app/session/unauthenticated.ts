@@ -6,6 +6,8 @@
  *
  * A mistake loses no work either way. But an ended login that is taken for offline shows Ada's data
  * to the next person at her computer, so an answer that could be both ends the login.
+ *
+ * "A hotel's page" stands for any captive portal, which answers in place of the site.
  */
 import { isRedirectedAway, isOtherPage, isOutage } from '../files/responses.ts'
 import { mediaTypeOf } from '../../store/support/responses.ts'
@@ -51,8 +53,10 @@ export function isUnauthenticated({ response, text, fields }: Answer, url: strin
 }
 
 /**
- * A middleware of Next.js can answer with another page and no redirect. Only a header tells that
- * from a deploy that lacks the handler. Clerk's page is a 404, and Vercel has a header of its own.
+ * True if a Next.js middleware has answered with another page, such as its login, without a
+ * redirect (a *rewrite*). A deploy that lacks the handler may also answer with a page, and only a
+ * header tells the two apart. Next.js and Vercel each have such a header. The login service Clerk
+ * rewrites to a 404 page, and has a header of its own.
  */
 function isRewritten(response: Response, url: string): boolean {
   const { headers, ok } = response

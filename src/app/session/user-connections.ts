@@ -14,7 +14,10 @@ import type { Peer } from '../../store/api/peer.ts'
  */
 const users = new WeakMap<TicketTerms, string | undefined>()
 
-/** A ticket does not say which session handler has signed it, so the highest limit counts. */
+/**
+ * One peer may have several session handlers, each with its own limit. A ticket does not say which
+ * of them has signed it, so the highest limit counts.
+ */
 export function limitUserConnections(peer: Peer, connectionsMax: number): void {
   const hooks = hooksOf(peer)
   hooks.userOf = userOf

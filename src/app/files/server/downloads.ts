@@ -1,4 +1,12 @@
-/** Serves files, with the conditional and range requests of RFC 9110, and limits open responses. */
+/**
+ * Serves the downloads of the files handler (`handler.ts`), with the conditional and range requests
+ * of RFC 9110. `forDevice` answers a device that fetches a file for its cache. `serve` answers the
+ * URL of a file, as in an `<img>`.
+ *
+ * The `storage` is a folder or a bucket of S3. A `reader` is the user who downloads. Each open
+ * response holds a *permit* of that reader, which limits how many she has open
+ * (`download-limiter.ts`).
+ */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { HttpError } from '../../http/failures.ts'
 import { DownloadLimiter, type Reader, type DownloadPermit } from './download-limiter.ts'
@@ -25,7 +33,9 @@ export class Downloads {
   async forDevice(request: Request, path: string, reader: string): Promise<Response> {
     const { storage } = this.#files
     const headers = { 'content-type': plainType }
-    // A folder's file can be read by ranges, unless the app has wrapped `read`.
+    // A storage that takes uploads by `write` is a folder, whose files are served directly, by
+    // ranges. But an app may have wrapped the storage's `read` in a function of its own, which must
+    // then see each download.
     const isDirect = 'write' in storage.upload && !wraps(storage, 'read')
     const needsNoRead = request.method === 'HEAD' || isDirect
     if (storage.extended !== undefined && needsNoRead)
@@ -107,7 +117,7 @@ export class Downloads {
   }
 }
 
-/** A path never has other bytes, so its id is a strong validator. */
+/** A file is never changed, so the random id at the end of its path is a strong ETag. */
 const etagOf = (path: string): string => `"${path.slice(-32)}"`
 
 /** Passes on only the bytes from `start` up to, and not including, `end`. */

@@ -97,8 +97,10 @@ export interface ExtendedStorage {
   /** Takes away the deleted files of a user that the storage has kept for an undo. */
   readonly eraseDeleted?: (user: string) => Promise<void>
   /**
-   * The markers of finished uploads. A restore rolls one back with its file, and a removal by hand
-   * does not.
+   * The markers of finished uploads. They tell why a file is missing. A restore from an older
+   * backup loses the marker together with the file, and the device then uploads the file again. If
+   * an operator has removed the file by hand, the marker is still there, and the device does not
+   * bring the file back.
    */
   readonly arrivals?: {
     readonly has: (path: string) => Promise<boolean>
@@ -113,7 +115,7 @@ export interface ExtendedStorage {
 
 /** The least part that S3 takes. A file of 4 GiB then has fewer than 1,000. */
 export const s3PartBytes: number = 5 * 2 ** 20
-/** No user's folder has a name with a dot. */
+/** No user's folder has a name with a dot, so these two names cannot clash with one. */
 export const tombstonesFolder = '.deleted'
 export const arrivalsFolder = '.arrived'
 

@@ -31,7 +31,8 @@ export function folderParts(
   const append: Appending['append'] = async (file, offset, body, write) => {
     const partialFile = join(parts, file.path)
     await makePrivateFolder(dirname(partialFile))
-    // Written at its offset, a part that two processes take at once does no harm.
+    // The part is written at its offset, and not appended. So if two processes receive the same
+    // part at once, they write the same bytes to the same place.
     const handle = await open(partialFile, constants.O_WRONLY | constants.O_CREAT, 0o600)
     const writing = handle.createWriteStream({ start: offset, highWaterMark: chunkBytes })
     await pipeline(atMost(file.bytes - offset, body), writing)

@@ -11,7 +11,10 @@ interface Walk {
   readonly after?: string
 }
 
-/** True for a folder that has only a part of a long group's name. */
+/**
+ * A group's name may be too long for one folder name. It is then split after every 240 characters,
+ * into nested folders of which all but the last end in `_`. This is true for such a folder.
+ */
 const isContinued = (name: string): boolean => /^[a-z\d_-]{240}_$/.test(name)
 
 export async function fileAt(root: string, path: string): Promise<StoredFile | undefined> {
@@ -32,6 +35,10 @@ export async function* filesIn(
       .map(name => `${parent}${name}/`)
       .filter(folder => folder >= after.slice(0, folder.length))
       .sort()
+  /**
+   * Yields the folders of a user's wanted groups. It descends into the folders of a split name, and
+   * `groupPrefix` is the part of that name which it has passed so far.
+   */
   async function* groupsIn(userFolder: string, groupPrefix: string): AsyncGenerator<string> {
     const isGroup = (name: string): boolean =>
       nameOf(groupPrefix + name) !== undefined && isWanted(groupPrefix + name)

@@ -93,7 +93,8 @@ export interface InnerFilesHandler extends FilesHandler {
   filesOf(user: string): Promise<readonly string[]>
   eraseDeleted(user: string): Promise<void>
   /**
-   * From now on, uploads ask `teamQuotas`. The result lists the bytes of a user's files by group.
+   * From now on, uploads are also checked against `teamQuotas`. Returns a function that lists the
+   * bytes of a user's files by group, by which those quotas are recounted.
    */
   shareWith(
     this: void,
@@ -174,6 +175,7 @@ export function filesHandler<Extra = void>(
   /**
    * Answers whether a file is stored. A device may name its user in the query, and drops its copy
    * on `isForbidden`. So that answer is given only if the named user is the one who is logged in.
+   * Otherwise Ben's login in the same browser could make Ada's device drop files that she may read.
    */
   async function stateOf({ path, group, query }: Target, caller: Login): Promise<FileState> {
     const key = utf8(group)
@@ -220,7 +222,8 @@ export function filesHandler<Extra = void>(
   async function remove({ path, group }: Target, caller: Login): Promise<Response> {
     const { mayDelete } = settings
     const isOwn = isCaller(caller, userOf(path))
-    // A grant for own entries reaches only the user's own files.
+    // A grant may let a user write only entries of her own (`grantsAdding`). That is enough to
+    // delete a file that she has added. Another user's file needs the full right to write.
     const key = utf8(group)
     const mayAdd = grantsAdding(caller.grants, key)
     const isGranted = isOwn ? mayAdd : grantsKey(caller.grants, 'write', key)
@@ -391,8 +394,8 @@ function isEmbeddedBy({ headers }: Request, origins: readonly string[]): boolean
  * other error is thrown again.
  */
 function answerKnownError({ url }: Request, thrown: unknown): Response {
-  // SvelteKit breaks off a body of over 512 kB. The device takes a 413 without a body for a proxy's
-  // limit, and then sends smaller parts.
+  // SvelteKit breaks off a body of over 512 kB. The answer is a 413 without a body, which a device
+  // reads as the size limit of a proxy, so it sends smaller parts.
   if (!isStoreError(thrown) && Reflect.get(Object(thrown), 'status') === 413)
     return new Response(null, { status: 413 })
   // The URL of a file has a `type`, and tells browsers and caches by 410 that it is gone for good.

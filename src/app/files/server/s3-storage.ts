@@ -75,8 +75,8 @@ export function s3Storage(
   }
   /**
    * A path begins with its user, so the files of a group take a listing for each user. SeaweedFS
-   * sorts folders by their names, with `ann/` before `ann-marie/`, and S3 the other way round. So only
-   * the order within one folder is left to the server.
+   * sorts folders by their names, with `ann/` before `ann-marie/`, and S3 the other way round. So
+   * the users' folders are sorted here, and only the order within one folder is left to the server.
    */
   async function* list(selection: Selection): AsyncGenerator<StoredFile> {
     const { group, hasSubgroups, after } = selection

@@ -8,7 +8,7 @@ import type { FileStorage } from './file-storage.ts'
 import type { S3Bucket } from '../../../adapters/buckets/s3-bucket.ts'
 import { timeOf } from '../../../adapters/buckets/s3-xml.ts'
 
-/** No user's folder has a name with a dot. */
+/** No user's folder has a name with a dot, so this name cannot clash with one. */
 const folder = '.trash/'
 const clockKey = '.clock'
 
