@@ -1,11 +1,13 @@
 /**
- * The public call `agree`: a linearisable read-modify-write of one key. Calls of one peer for one
- * key would only outbid each other, so those that wait are batched into the next proposal, and
- * their functions run in call order.
+ * The public call `agree`: a linearisable read-modify-write of one key.
  *
  * A *proposal* is one run of Paxos (`paxos.ts`). It takes several *rounds*, each under a higher
- * *ballot*, if other peers outbid it. A value's *lineage* lists the ballots that have gone into it,
- * so a later round can tell whether an earlier one has taken effect.
+ * *ballot*, if other peers outbid it. Concurrent proposals of one peer for one key would only
+ * outbid each other. So a peer makes one at a time, and the calls that wait meanwhile are batched
+ * into the next, where their functions run in call order.
+ *
+ * A round that is outbid may have taken effect all the same, and its change must not be applied
+ * twice. A value's *lineage* lists the ballots that have gone into it, so a later round can tell.
  */
 import { equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -141,9 +143,10 @@ async function proposeUntilDrained(
 }
 
 /**
- * Returns a promise that the key's value is in the continuous backup. No device has a copy of an
- * agreed value, so after the loss of a machine an invoice number could be given twice. A call that
- * only reads waits for the change that it has read, and otherwise not at all.
+ * Returns a promise that the key's value is in the continuous backup. A call must not resolve
+ * before that. Say that `agree` hands out invoice number 17, and the server is then lost and
+ * restored. No device has a copy of that write to send again, so 17 would be handed out once more.
+ * A call that only reads waits for the change that it has read, and otherwise not at all.
  */
 function valueBackedUp(peer: Peer, name: string, hasChanged: boolean): Promise<void> | undefined {
   const saving = hasChanged ? backedUp(peer) : undefined
@@ -183,7 +186,8 @@ async function proposeFor(
   const settleCalls = (): void => {
     for (const [{ settle }, outcome] of outcomes) settle(outcome)
   }
-  // The next proposal does not wait, so that many share one backup segment.
+  // The calls wait for the backup, but the next proposal does not, so that one upload to the backup
+  // serves many proposals.
   const saving = saved(proposals.length > 0)
   if (saving === undefined) settleCalls()
   else void saving.then(settleCalls)
@@ -236,7 +240,8 @@ function encoded(value: unknown): Uint8Array | undefined {
       'ERR_VALUE_NOT_SERIALIZABLE',
       'The function of agree must not be async. Await what it needs before the call.'
     )
-  // The stored state is one level deeper.
+  // The value is stored inside the Paxos state, one level deeper. The array stands for that level,
+  // so that JSON's depth limit is checked too.
   mustFit(codec.encode([value]).length + stateBytes)
   return codec.encode(value)
 }

@@ -21,7 +21,10 @@ interface EntryName extends Pick<CheckedCollection, 'audience'> {
   readonly id: string
 }
 
-/** How long an answer is cached. An erasure waits longer than this for the last writes. */
+/**
+ * How long an answer is cached. That is safe, because an erasure waits longer than this between the
+ * lockout and deleting the data.
+ */
 const cacheMs = 1000
 
 export class ErasedEntries {
@@ -42,7 +45,9 @@ export class ErasedEntries {
     const scope = list.split(/[:/]/)[1] ?? ''
     const user = isPrivate ? userOfKey(scope) : userOfId(id)
     if (user === undefined && !isPrivate) return false
-    // The scope of a user with a long name is `=HASH`, so the hash follows its first character.
+    // The lockout's key has the hash of the user's name. A private list normally has the name
+    // itself in its scope. For a long name the scope is `=HASH` instead, and the hash is taken from
+    // there.
     const key = erasedKeyOfHash(user === undefined ? scope.slice(1, 64) : hashOf(user))
     return this.#cached(key + isPrivate, nowMs, async () => {
       const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
@@ -54,6 +59,7 @@ export class ErasedEntries {
   async #isDeleted(team: string): Promise<boolean> {
     const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
     const { value: about } = await teamListOf(this.#peer, team).get(aboutId, options)
+    // A team's list of members has a row `about` with its name, which only a delete takes away.
     return about !== undefined && about.name === undefined
   }
 

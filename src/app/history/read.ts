@@ -87,7 +87,10 @@ export function historyOf<Value>(
   }
 }
 
-/** The newest record comes first, and the older one of two duplicates stays. */
+/**
+ * Two servers may each have recorded the same write, if its device got no answer from the first.
+ * This keeps the older of two such records. `records` has the newest first.
+ */
 function withoutDuplicates(
   records: readonly Entry<HistoryRecord>[]
 ): readonly Entry<HistoryRecord>[] {

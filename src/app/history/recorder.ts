@@ -1,7 +1,8 @@
 /**
  * Makes the history record, a row of the audit log, that is committed atomically with a write. This
  * runs synchronously in the write's coordinator, so it cannot wait for a read. A record that needs
- * one is left to the job queue (`README.md`). A *burst* of keystrokes shares one record.
+ * one is left to the job queue, from which a back end writes it a moment later (`README.md`). A
+ * *burst* of keystrokes shares one record.
  *
  * The first keystroke of a burst makes a record, and each further one rewrites it. A burst ends
  * after a pause, or when somebody else edits the entry.
@@ -67,7 +68,8 @@ export class HistoryRecorder {
       return []
     }
     // A nearly full disk still takes deletes, from the space that it keeps free for them. A record
-    // with the deleted value must not use that space, or the delete would free nothing.
+    // with the deleted value must not use that space, or the delete would free nothing. A back end
+    // writes it later, without the value if need be.
     if (change.after === undefined && hooksOf(this.#peer).engine?.isNearlyFull()) return 'queue'
 
     const { record, bytes } = recordOf(change, this.#keepsValues(change))
@@ -83,9 +85,10 @@ export class HistoryRecorder {
     const key = keyBytes([this.#historyListOf(change.list), recordIdOf(change)])
     this.#counts?.addHistory(change.list, entryCost(key, [bytes]))
     if (isTyping) this.#rememberBurst(key, change, write)
-    // An erasure first revokes the tickets of pages, but a back end can still write after it. So
-    // the record of a back end's write, which has no `grants`, is checked once it is stored, and is
-    // deleted if its user or team has been erased.
+    // A history must not keep the data of a deleted team or an erased user. Pages cannot write
+    // there, because their tickets are revoked first, but a back end can. So the record of a back
+    // end's write, which has no `grants`, is checked once it is stored, and is deleted if its user
+    // or team has been erased.
     const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, audience)
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
   }

@@ -16,7 +16,10 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
   readonly after?: unknown
   /** The sort key and the id of the record's last change. */
   readonly last: readonly [sortKey: string, changeId: string]
-  /** Names the device and the server that a burst has come through. */
+  /**
+   * Names the device that made the change and the server that took it. Only changes of one source
+   * are coalesced.
+   */
   readonly source: string
 }
 

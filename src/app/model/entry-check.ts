@@ -56,7 +56,8 @@ export function optionsOf(
   }
   // A collection with a codec gets the schema itself, since nothing else says what its values are.
   // One with a data type gets it as *advisory*: a read then reports an entry's `issues`, and it is
-  // `check` that refuses a write.
+  // `check` that refuses a write. That lets a user still edit an entry which is older than the
+  // schema, and breaks it.
   const advisory: Schema | undefined = schema && {
     '~standard': schema['~standard'],
     isAdvisory: true
@@ -94,7 +95,9 @@ function verdictOn(
   })
   const schemaError = schemaErrorOf(write)
   if (schemaError !== undefined) return schemaError
-  // A device that uses `collectionsOf` alone does not know its user, so any edit may be a step.
+  // Without a page's user, as in a back end or on a device that only calls `collectionsOf`, the
+  // role and its condition are unknown. So if any role has a condition, every edit begins a step,
+  // which is always safe.
   if (page === undefined) return hasCondition(collection) ? writeStep : undefined
   const role = collection.audience === 'team' ? page.roleIn(teamOfName(list) ?? '') : undefined
   const limits = collection.limits.get(role)

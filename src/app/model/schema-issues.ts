@@ -1,4 +1,11 @@
-/** Finds the issue that a write adds to an entry, which may be older than its schema. */
+/**
+ * Finds the schema *issue* (a validation error) that a write adds to an entry. An entry may be
+ * older than its schema, and break it already. Say that Ada ticks a task whose title is longer than
+ * today's schema allows. Her write is accepted, because the issue was there before. With
+ * `strictSchema`, every issue counts as added.
+ *
+ * A write's `effect` is the decoded entry before and after it.
+ */
 import type { DataType } from '../../store/api/data-types.ts'
 import type { WriteEffect } from '../../store/api/write-effect.ts'
 import { newIssueOf, type Issue } from '../../store/crdt/added-issues.ts'

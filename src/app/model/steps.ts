@@ -37,8 +37,10 @@ export class EditSteps {
     }
     const values = this.#values.get(entry) ?? []
     const last = known === undefined ? values.slice(-1) : [known.before]
-    // `values` has the step's first value and each later one. If it has only one, the value before
-    // that edit was unknown, so the step cannot go on.
+    // `values` has the step's first value and each later one. The edit continues the step if it
+    // replaces the step's last value, and `if` allows it from every value of the step. A step with
+    // only one value began with an edit whose previous value was unknown. `if` cannot be asked
+    // about that value, so that step cannot go on.
     const continues =
       values.length > 1 &&
       values.length < limits.valuesMax &&

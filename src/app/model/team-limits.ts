@@ -7,8 +7,8 @@ export const teamLimits = {
   membersBytes: 768 * 1024,
   invitations: 100,
   /**
-   * The bans of members who were removed while a link was open. Past this number, the oldest links
-   * end.
+   * A removed member is banned from the invitation links that were open then. A team keeps this
+   * many bans. Past that, the oldest bans are dropped, together with the links that they guard.
    */
   barred: 2000,
   nameBytes: 1024,
@@ -19,6 +19,9 @@ export const teamLimits = {
   ownGrants: 64,
   invitationMsDefault: 7 * dayMs,
   invitationMsMax: 366 * dayMs,
-  /** How long the row of a past member stays, so that a late write cannot bring her back. */
+  /**
+   * How long a past member's tombstone stays in the team's list of members, so that the late write
+   * of a stalled back end cannot bring her back.
+   */
   pastMemberMs: 30 * dayMs
 } as const

@@ -11,6 +11,11 @@
  * app's own functions throw. *Siblings* are an entry's concurrent values, and a write's *effect* is
  * the decoded entry before and after it. After concurrent edits of a field, one value wins, and the
  * entry keeps the *losing* values as conflicts, until a write *dismisses* them.
+ *
+ * A *misfit* is a place in a written value that does not match the collection's data type. It
+ * `isUnknown` if the type lacks that field altogether. A field is *dropped* if an earlier model had
+ * it and this one does not, and old tabs may still write it. An entry has the *version* of the
+ * model that wrote it, and the app's function `upgrade` converts older ones when they are read.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 import { differsIn, effectOf } from '../../store/peer/collections/write-effect.ts'
@@ -74,6 +79,8 @@ export function unknownSchemaOf({
 export function schemaErrorOf(write: WriteToValidate, onOldIssue?: () => void): string | undefined {
   const error = addedFaultOf(write, onOldIssue)
   const isAdd = write.before.every(({ value }) => value === undefined)
+  // A refused add may be the undo of a delete. It is then checked again, as an edit of the deleted
+  // value.
   const before = error !== undefined && isAdd ? write.deleted?.() : undefined
   return before ? addedFaultOf(writeToValidate({ ...write, before }), onOldIssue) : error
 }
@@ -142,9 +149,11 @@ function forbiddenFieldOf(
   const changed = readOnly.filter(name => differsIn(name, before, after))
   const [firstChanged] = changed
 
-  // One exception remains. Ben's old tab sets the status, and the app's `upgrade` fills a read-only
-  // field from it. That is the app's change, if Ben has left the read-only fields alone in the
-  // *original*, which is the entry in its old version.
+  // A read-only field has changed, which is forbidden, with one exception. Ben's old tab writes the
+  // entry in its old version (the *original*), and sets the status. The app's `upgrade` then fills
+  // a read-only field from that status. That change is the app's and not Ben's. So it is allowed if
+  // Ben has left the read-only fields of the original alone, and the field has just the value that
+  // `upgrade` gives it, both before and after the write.
   const originalAfter = changed.length === 0 ? undefined : effect.original('after')
   if (originalAfter === undefined) return firstChanged
   const originalBefore = defaults
@@ -316,14 +325,18 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
   // again while Ada has changed it offline, his later time would undo her change.
   if (edit !== true) field ??= effect?.statedFields(write.peerId).find(isReadOnly)
   if (field !== undefined) return `You may not change the field ${field}.`
+  // A value says which edits of other devices its writer has seen. If it claims later ones than the
+  // stored entry has, a merge would drop those edits when they arrive, read-only fields included.
   if (effect?.speaksForOthers(write.peerId) === true)
     return 'Your change builds on edits of others that the server does not have.'
   return conditionErrorOfWrite(limited, before)
 }
 
 /**
- * Offline, Ben deletes an entry and undoes that. An outbox that 0.5.0 has stored has both steps as
- * one write, which is allowed if he may delete the entry and add it.
+ * True for a write that stands for a delete and its undo, and that the role may make. Say that Ben
+ * deletes an entry offline, and undoes that. An outbox that 0.5.0 has stored has both steps as one
+ * write, which looks like an edit that sets every field. It is allowed if he may delete the entry
+ * and add it.
  */
 function isUndoneDelete(limited: LimitedWrite): boolean {
   const { write, before, after } = limited

@@ -3,6 +3,9 @@
  * task whose title is longer than today's schema allows, and clicks "Undo". A write may keep a
  * fault that the entry had, so her put is allowed. But the server has only a tombstone by then, and
  * needs this memory to see that the fault is an old one.
+ *
+ * A *fault* is a way in which a value breaks the schema. The server's validator (`server-check.ts`)
+ * keeps one of these caches, in memory.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'

@@ -1,7 +1,9 @@
 /**
  * Remembers the fields of an app's models in the store, so that a server can tell a dropped field
- * from one of the next deploy. Ben adds a job offline, and that evening a deploy drops `colour`. His
- * write still has that field, and must not wait for a model that will never come.
+ * from one of the next deploy. Ben adds a job offline, and that evening a deploy drops `colour`.
+ * His write still has that field. A server normally *defers* a write with an unknown field, which
+ * has the device retry until a newer model is deployed. But Ben's write must not wait for a model
+ * that will never come.
  *
  * After a rollback, the fields of the later model look dropped too. A value that is written to one
  * of them takes effect when that model is deployed again. So the memory also says which roles that
@@ -23,7 +25,10 @@ import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 /** The fields that each collection had, and has no longer. */
 export type EarlierFields = Map<string, readonly EarlierField[]>
 
-/** An element of a collection's set, as JSON. `revision` is that of the first model that had it. */
+/**
+ * One element of the stored set of fields, which has it as JSON. `revision` is that of the first
+ * model that had the field. It is a number that the app raises when it changes its model.
+ */
 type Remembered = readonly [revision: number, field: EarlierField]
 
 const backoff = { firstMs: 500, longestMs: 30_000 }
@@ -76,6 +81,11 @@ async function rememberOnce(
   if (added.length > 0) await memory.update('all', (old = []) => [...old, ...added], { signal })
 }
 
+/**
+ * Lists all fields of a collection's type, also nested ones. For each outermost field it adds the
+ * roles that may not set it in a new entry (`noAdd`) or edit it (`noEdit`), and its default value
+ * (`blank`), which does not count as setting it.
+ */
 function fieldsOf({ name, options, encrypted, limits }: CheckedCollection): EarlierField[] {
   const closedTo = (verb: 'add' | 'edit', field: string): readonly string[] =>
     [...limits].flatMap(([role = '', { [verb]: fields }]) =>
@@ -83,7 +93,8 @@ function fieldsOf({ name, options, encrypted, limits }: CheckedCollection): Earl
     )
   const below = (type: DataType<unknown> | undefined, path: readonly string[]): EarlierField[] => {
     if (type?.typeOf === undefined) return []
-    // Only a record has `fallbackOf`. The keys of a map are all alike.
+    // Two data types have inner types. A `record` has named fields, and is recognised by
+    // `fallbackOf`. In a map all keys have the same type, so the empty name stands for any key.
     if (type.fallbackOf === undefined) return below(type.typeOf(''), [...path, ''])
     return Object.keys(defaultsOf(type) as object).flatMap(field => {
       const inner = type.typeOf?.(field) as DataType<unknown>

@@ -1,9 +1,10 @@
 /**
  * Reads a writer's name and roles from her *ticket*, the signed access token that lists her
- * *grants* (permissions on key prefixes). They travel as labels on grants that she has anyway:
- * `REVISION/USER` on the grant for her own list, with the model's revision, and her role on the
- * grant for each team's list. So no grant is added, and a ticket fits as many teams as without a
- * model.
+ * *grants* (permissions on key prefixes). A server needs them to validate her writes. They travel
+ * as *labels*, which are texts on grants that she has anyway (`../members/grants.ts`). The grant
+ * for her own list of teams has the model's revision and her name, as in `3/ada`. The grant for
+ * each team's list of members has her role there. So no grant is added, and a ticket fits as many
+ * teams as without a model.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { grantsKey, grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
@@ -39,8 +40,10 @@ export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean 
   ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
 
 /**
- * The holder's role for a list of a team. `scopes` is the list's name after that of its collection.
- * While a change of her role is under way, she has both roles, and may do what both allow.
+ * The holder's role for a list of a team. `scopes` is the list's name after that of its collection,
+ * such as `:flat` for `tasks:flat`. With the name of the members' collection in front, it falls
+ * under her grant for that team's list of members. While a change of her role is under way, she has
+ * both roles, and may do what both allow.
  */
 export function rolesFor(grants: readonly Grant[], scopes: Uint8Array): readonly string[] {
   const path = concatBytes(teamList, scopes)

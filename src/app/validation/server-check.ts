@@ -100,8 +100,9 @@ function verdictOf(
   const [list = key] = partsOf(key) ?? []
   const holder = holderOf(grants)
   const hasAppGrant = isGrantedByApp(holder, key)
-  // The collection's name ends at the first colon or slash. It is found in the bytes, because a
-  // grant also covers the keys below it that are no text.
+  // The collection's name ends at the first colon or slash. It is looked for in the bytes, because
+  // the rest of the key need not be valid UTF-8. A grant covers such keys too, so they must not
+  // escape the check.
   const nameEnd = toMapKey(list).search(/[:/]|$/)
   const name = textOf(list.subarray(0, nameEnd)) ?? ''
   // Reserved keys are checked first, because a grant of the app's own may cover everything.
@@ -146,14 +147,17 @@ function faultOfAddress(
 }
 
 /**
- * Refuses an edit of an entry that has been moved to other users. Ben edits a job offline, while
- * Ada moves it to another team. His write would revive the job here, so it would be in both.
+ * Refuses an edit of an entry that has been moved to a list of other users. A move leaves a
+ * tombstone in the old list, which is marked as `closed` if later edits may not follow the entry.
+ * Ben edits a job offline, while Ada moves it to another team. His write would revive the job here,
+ * so it would be in both.
  */
 function faultOfLateEdit({ after, written }: CheckedWrite): string | undefined {
   const own = after.siblings.find(({ request }) => request === written.request)
   if (own?.value === undefined) return undefined
-  // An edit of the moved entry supersedes a write that the move's tombstone supersedes too. A new
-  // entry under the same id shares no such write, and is allowed.
+  // Each sibling lists the writes that it supersedes. Ben's edit and the move's tombstone both
+  // supersede the job as it was before the move, so their lists share a write. A new entry under
+  // the same id shares none, and is allowed.
   const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
     superseded.some(
       moved =>

@@ -1,8 +1,13 @@
 /**
- * What the routes and the app do with stored files: look them up, read, list, copy and delete them.
- * A delete leaves a *tombstone*, so that no device uploads the file again. A storage has plain
- * calls, which an app may wrap, and faster ones in `extended`, which would bypass such a wrapper
- * (`wrapped-storage.ts`).
+ * What the routes of the files handler, and the app's own server code, do with stored files: look
+ * them up, read, list, copy and delete them. A file's path is `user/group/id`, where a *group* is
+ * the unit of access, such as one board. A delete leaves a *tombstone*, so that no device uploads
+ * the file again.
+ *
+ * The *storage* is a folder or a bucket. It has a few plain calls, such as `read` and `upload`, and
+ * an app may wrap those in functions of its own, for example to scan each file for viruses. The
+ * further calls in `storage.extended` would bypass such a wrapper. So this class asks `wraps`
+ * (`wrapped-storage.ts`) before it uses them, and calls the wrapper if there is one.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
@@ -83,8 +88,9 @@ export class StoredFiles {
   }
 
   /**
-   * The state of a file, for a device that only looks at it. Such a device drops no copy because of
-   * the answer, so a check of the size is enough.
+   * The state of a file, for a device that is not its uploader. The storage's `has` also makes sure
+   * that the file is durable, which matters to an uploader, who may then drop the only other copy.
+   * This device drops nothing because of the answer, so the cheaper check of the size is enough.
    */
   async stateOf(path: string): Promise<FileState> {
     const { storage } = this
@@ -98,11 +104,13 @@ export class StoredFiles {
   }
 
   /**
-   * The tombstone is read last, so a file that is being deleted is never taken for a missing one.
+   * A delete writes the tombstone first, and then removes the bytes. So the tombstone is read after
+   * the bytes were looked for, and a file that is being deleted is never taken for a missing one.
    */
   async #unlessDeleted(path: string, isStored: boolean): Promise<FileState> {
     if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
-    // An upload was under way during the delete, or a backup has brought the bytes back.
+    // A deleted file has bytes if an upload was under way during the delete, or if a backup has
+    // brought them back.
     if (isStored) await this.#remove(path)
     // A deleted file is also reported as stored, so that a device which ignores `isDeleted` does
     // not send it again either.
@@ -134,7 +142,9 @@ export class StoredFiles {
 
   async get(given: unknown): Promise<Blob> {
     const file = checkedReference(given)
-    // An app may bound its memory by `size`, which the user has written. So that is checked first.
+    // An app may look at the reference's `size` to decide whether the file fits into memory. But a
+    // user has written that reference, and may have lied. So the real size is compared before any
+    // read.
     const bytes = await this.sizeOf(file.path)
     if (bytes !== storedBytes(file)) throw mismatchError()
     await this.mustBeReadable(file.path)

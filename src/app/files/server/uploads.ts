@@ -24,7 +24,10 @@ import { wrapsUpload } from './wrapped-storage.ts'
 const uploadsOfUserMax = 8
 /** Between two of its requests, an upload keeps its reservation for so long. */
 const reservationMs = 30_000
-/** Two special lengths of a reservation. An expired one gives way to any other upload. */
+/**
+ * Two special lifetimes of a reservation: without an end, for as long as a request runs, and over
+ * at once. The space of an expired reservation goes to any other upload that needs it.
+ */
 const whileRequestRuns = Infinity
 const expired = 0
 /** The bytes of an unfinished upload are dropped when it has been idle for so long. */
@@ -130,8 +133,9 @@ export class Uploads {
       const reached = await this.#withinConcurrencyLimit(file, () =>
         this.#append(file, storedOffset, body)
       )
-        // An upload keeps its reservation only if some of its bytes are here. After a failure, only
-        // those of earlier requests are known to be.
+        // Between requests, an upload keeps its reservation only if some of its bytes have arrived.
+        // This line also runs after a failure, when only the bytes of earlier requests are certain.
+        // The next line handles a success.
         .finally(() => usage.setExpiry(file.path, storedOffset > 0 ? reservationMs : expired))
       if (reached > 0) usage.setExpiry(file.path, reservationMs)
       return reached === file.bytes ? this.#markStored(file) : { isStored: false, offset: reached }
@@ -239,7 +243,10 @@ export class Uploads {
     this.#report(new StoreError('ERR_IO', message))
   }
 
-  /** Uploads start the cleaning, so the handler has no timer that an app would have to stop. */
+  /**
+   * Drops the bytes of uploads that were never finished, at most once an hour. Incoming uploads
+   * trigger this, so that the handler has no timer that an app would have to stop.
+   */
   #cleanIfDue(): void {
     const { extended } = this.#files.storage
     if (extended === undefined || performance.now() - this.#cleanedAt < cleanEveryMs) return

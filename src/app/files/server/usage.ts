@@ -1,9 +1,10 @@
 /**
  * The storage quota of each user's files. The storage is listed once a minute for a user, and an
  * upload reserves its bytes from its beginning, so concurrent uploads cannot exceed the quota. A
- * new upload gets `ERR_QUOTA` only if the stored files leave no space for it. If other uploads have
- * reserved that space, the user's stalled ones are dropped, and otherwise it is told to try again
- * later. A *group* is the list that a file belongs to, such as a team's.
+ * new upload gets `ERR_QUOTA` only if the stored files leave no space for it. If it is only the
+ * reservations of other uploads that leave none, the user's own *stalled* uploads are dropped,
+ * which are those whose reservation has expired. If that is not enough, the new upload is told to
+ * try again later. A *group* is the list that a file belongs to, such as a team's.
  *
  * A file in a team that has a quota counts against that quota, and not against the user's.
  */
@@ -32,7 +33,10 @@ export interface TeamQuotas {
   prepare(group: string): Promise<void>
   quotaOfGroup(group: string): TeamQuota | undefined
   recordUsage(user: string, groups: Groups): void
-  /** A file has come or gone, and the user's others are not listed. */
+  /**
+   * Asks for a recount: a file has come or gone, and no current listing of the user's other files
+   * is at hand.
+   */
   invalidate(user: string, group: string): void
   /**
    * The bytes that the user cannot delete, because she has left their team or lost her role there.
@@ -51,8 +55,9 @@ type Reservations = readonly (readonly [path: string, upload: Reservation])[]
 const usersMax = 4096
 const listingMs = 60_000
 /**
- * A user may have this multiple of her quota in past teams. Without a limit, she could store any
- * amount by joining and leaving.
+ * The files that a user can no longer delete, as in a team that she has left, do not count against
+ * her quota, up to this multiple of it. Without a limit, she could store any amount by joining and
+ * leaving teams.
  */
 const inaccessibleFactorMax = 3
 
@@ -116,13 +121,15 @@ export class Usage {
     let inaccessibleBytes = 0
     const storedBytes = (): number =>
       teamQuota?.bytes() ?? sumOfGroups(this.#ownGroups(usage)) - inaccessibleBytes
-    // A URL that was signed for more bytes is still valid.
+    // If this path was announced before with more bytes, the URL of S3 that was signed then can
+    // still be used. So the larger size counts.
     const neededBytes = (): number =>
       countedBytes(Math.max(bytes, unfinished.get(path)?.bytes ?? 0))
     const isFull = (): boolean => storedBytes() + neededBytes() > bytesMax
 
-    // Another server may have deleted a file, so the storage is listed again before a refusal.
-    // A user who keeps trying causes listings for about a tenth of the time.
+    // Another server may have deleted a file, so the storage is listed again before a refusal. A
+    // listing is reused for ten times as long as it took, so a user who keeps trying cannot keep
+    // the server listing.
     const listingAgeMsMax = isFull() ? 10 * usage.listingTookMs : listingMs
     if (performance.now() - usage.listedAt >= listingAgeMsMax)
       await this.#refreshListing(user, usage)
