@@ -48,8 +48,8 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
     const isUnchanged = (name: keyof WorkInputs): boolean => last?.inputs[name] === inputs[name]
     if (last !== undefined && inputNames.every(isUnchanged)) return last.work
 
-    // If the servers have refused a write of the inbox, its actions are in no list of the state.
-    // They count as refused too.
+    // The servers may refuse the write of the inbox itself. The device then hides that write, so
+    // its actions are neither in `waiting` nor in `refused`. They are counted as refused here.
     const unlisted = new Set(
       refusedWrites
         .filter(({ keys }) => keys.some(key => equalBytes(key, inboxKey)))

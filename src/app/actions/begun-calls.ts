@@ -1,6 +1,9 @@
 /**
  * A task group, which tracks the asynchronous calls that one run of an action's `decide` or `apply`
- * has begun. The run waits for those that the app has not awaited, and fails if any of them fails.
+ * has begun. Those two are the app's functions that accept an action and carry it out, and the
+ * calls are their *steps*, such as an `update` of an entry. The run waits for the calls that the
+ * app has not awaited, and fails if any of them fails. A failed run is repeated, and skips the
+ * steps that are done.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 

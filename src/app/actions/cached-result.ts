@@ -2,10 +2,12 @@
  * Caches the result of an action's step in memory for retries, if the step's stored record
  * (`step-record.ts`) cannot hold all of it.
  *
- * The run that got the result may mutate it, as when it takes each user off a list before it mails
- * her. A retry must not go on with what is left of that list. A class instance cannot be copied, so
- * this file takes a shallow snapshot of each object in the result, and a retry uses the result only
- * if it is unchanged.
+ * A *step* is a call in the app's function that a retry does not repeat: the retry gets the step's
+ * earlier result instead. But the first run may have mutated that result. Say that a step returns a
+ * list of users, and the function takes each off the list before it mails her, and then fails. A
+ * retry must not go on with what is left of that list. A class instance cannot be copied, so this
+ * file takes a shallow snapshot of each object in the result, and a retry uses the result only if
+ * it is unchanged.
  */
 
 export class CachedResult {

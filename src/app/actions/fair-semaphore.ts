@@ -2,10 +2,13 @@
  * A fair semaphore that limits how many devices a back end serves at a time. It has three limits: a
  * global one, one for each user, and one for each action name (a bulkhead).
  *
- * The global limit protects the servers. But a thousand invitations that wait for a silent mail
- * server make no requests, and Ben's payment must not wait for them. So a permit that is held for
- * long stops counting against the global limit. Free permits go round-robin to the names, and
- * within a name to the users.
+ * A back end works on a device's *actions*, its queued commands, only while it holds a permit. Each
+ * action has a name, such as `invite`.
+ *
+ * The global limit protects the servers from too many requests. But a thousand invitations that
+ * wait for a silent mail server make no requests, and Ben's payment must not wait for them. So a
+ * permit that is held for long stops counting against the global limit. Free permits go round-robin
+ * to the names, and within a name to the users.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { concurrentActionsMax, concurrentActionsOfUserMax } from '../../dynamo/core/limits.ts'

@@ -1,8 +1,9 @@
 /**
  * Tracks *stuck* actions: the commands of devices that keep failing at the back ends. Their list is
- * like a dead-letter queue, except that retries go on. A back end stores the last error there, and
- * sets a status marker for the user's page. An operator can add an *order* to retry now or to
- * abandon (`operator.ts`).
+ * like a dead-letter queue, except that retries go on. A back end stores the last error there. It
+ * also writes a *marker* among the device's answers (the stored results of its actions), from which
+ * the user's page learns that the action is stuck. An operator can add an *order* to retry now or
+ * to abandon (`operator.ts`).
  *
  * An action is named `SENDER:ID`, where the sender is its device. In the list, the item of that
  * name is its record, and an order's item is that name, a slash, and the order.

@@ -4,11 +4,12 @@
  * and then reads from a majority. Of two proposers that do so, at least one sees the other's write,
  * and the lower ballot yields.
  *
- * The key holds the highest promised ballot, the highest accepted ballot, and the value of the
- * latter, with its lineage (`ballots.ts`). Siblings merge by keeping the highest of each.
+ * A *ballot* is `[round, tieBreaker]`. The key holds the highest promised ballot, the highest
+ * accepted ballot, and the value of the latter. Siblings merge by keeping the highest of each. The
+ * value comes with its *lineage* (`ballots.ts`), which lists the ballots of the proposals that it
+ * was made from, so that a proposer can tell whether its own earlier round has taken effect.
  *
- * A *ballot* is `[round, tieBreaker]`. A value's *lineage* lists the ballots of the proposals that
- * it was made from, so that a proposer can tell whether its own earlier round has taken effect.
+ * `Paxos` is the algorithm, on any `StateStore`. `Proposer` runs it on one key of a peer.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -106,7 +107,8 @@ export class Paxos<Value> {
 
   /**
    * Makes the requests that do not depend on the value, ahead of `propose`. For a key that is
-   * probably new, it saves the first read. If the key is not new, that only costs a round.
+   * probably new (`isNew`), it skips the first read, and assumes an empty state. That is safe: if
+   * the key has a higher promise, the confirming read shows it, and only a round is lost.
    */
   prepareEarly(isNew: boolean): void {
     const blank = { state: empty, context: null }
@@ -196,7 +198,10 @@ export class Proposer<Value> extends Paxos<Value> {
   }
 }
 
-/** How all tie-breakers of this proposer begin. */
+/**
+ * Returns the random id with which all tie-breakers of this proposer begin, so that a lineage can
+ * tell which ballots have the same author.
+ */
 export function authorOf(proposer: object, environment: Environment): string {
   const author = authors.get(proposer) ?? toHex(environment.randomBytes(authorBytes))
   authors.set(proposer, author)

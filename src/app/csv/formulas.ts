@@ -1,7 +1,7 @@
 /**
  * Keeps a spreadsheet from running a user's text as a formula (CSV injection), by putting an
- * apostrophe before it. A text that already has apostrophes there gets one more, so an import can
- * always take one off.
+ * apostrophe before it. For example, `=1+1` is exported as `'=1+1`. A text that already has
+ * apostrophes before a formula gets one more, so an import can always take one off.
  *
  * The option `escape_formulas` of csv-stringify would not do. It cannot be undone, and looks only
  * at the first character. But a spreadsheet that expects another separator ignores the quotes, and

@@ -1,7 +1,9 @@
 /**
  * The set of *scopes* (lists of a collection) that a materialized view reads or writes. The options
  * `fromGroups` and `intoGroups` give a fixed array, or a list whose ids are the scope names, such
- * as the list of all teams. Such a list is mirrored in memory from its change feed.
+ * as the list of all teams. Such a list is mirrored in memory from its change feed. Its entry for a
+ * scope, such as a team with its members, is passed to the app's function that computes the view,
+ * so a change of that entry is reported too.
  */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import { ChangeFeed } from './change-feed.ts'

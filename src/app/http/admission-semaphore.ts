@@ -30,8 +30,8 @@ export class AdmissionSemaphore {
    */
   async enter(given: number): Promise<Release> {
     const weight = Math.min(given, this.#weightMax)
-    // Work of up to a thousandth of the total skips the queue, because all such requests together
-    // are no heavier than the total.
+    // Work of up to 1/1024 of the total skips the queue. The handler has at most 1,024 requests
+    // under way (`request-limiter.ts`), so all such work together is no heavier than the total.
     if (weight <= this.#weightMax / 1024) return this.#semaphore.forceAcquire(weight)
     return this.#semaphore.tryAcquire(weight) ?? (await this.#wait(weight))
   }

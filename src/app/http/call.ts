@@ -1,6 +1,11 @@
 /**
- * The context that a route gets: an authenticated, admitted request, and what it needs to answer
- * it.
+ * The object that a route of the HTTP handler gets for one request. `handler.ts` builds it, once
+ * the request has passed the login and the rate limits.
+ *
+ * It also has the calls by which a route keeps within the server's memory. Those of `Admission`
+ * count the request's work and bytes against its user's limits (`request-limiter.ts`). A *read
+ * permit* limits how many reads begin at a time, because the size of a result shows only once it is
+ * in memory. A *weight* estimates the heap that a decoded value takes (`weights.ts`).
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'

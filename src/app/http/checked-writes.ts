@@ -19,6 +19,8 @@ export type Check = (write: Partial<EntryWrite>) => void
 export async function checkOf(call: Call, key: Uint8Array): Promise<Check | undefined> {
   const { peer, login, target } = call
   const validator = validatorOf(peer)
+  // The grants that come from a model have *labels*, with the user's name and roles. If the login
+  // has such grants and this peer has no validator, the write cannot be checked, and must not pass.
   if (validator === undefined && !hasLabels(login.grants)) return undefined
   if (validator === undefined)
     throw new StoreError(

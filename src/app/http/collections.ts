@@ -1,13 +1,16 @@
 /**
  * The HTTP routes of collections, which deal in plain JSON. An entry's concurrent values
- * (*siblings*) are merged, so a client needs no causal context. There are three kinds:
- *
- * - A collection with a *codec* also takes a context, to replace only what was read.
- * - A collection of a *data type* (a CRDT) takes one too, and the write is then made to the state
- *   that was read (`entry-context.ts`).
+ * (*siblings*) are merged before they are shown, so a client needs no causal context. She may still
+ * send back the context of her read, in a header. What that does depends on the kind of collection:
+ * - In a collection with a *codec*, a write with a context replaces only the values that were read.
+ * - In a collection of a *data type* (a CRDT), the context holds an *outline* of the state that was
+ *   read. The write is applied as a change of that state, so that what others have written since is
+ *   kept (`entry-context.ts`).
  * - An *untyped* collection is one whose options the server lacks. It can only be read.
  *
- * A *weight* estimates the heap that a decoded value takes (`weights.ts`).
+ * Three wrappers of `call` protect the server. `withReadPermit` limits concurrent reads. `decoding`
+ * waits until the heap has space for a *weight*, the estimated size of the decoded values
+ * (`weights.ts`). `adding` refuses a new entry in a list that has as many as the login allows.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
@@ -68,7 +71,8 @@ export async function getEntry(call: Call): Promise<Reply> {
   if (value === undefined && error !== undefined) throw error
   if (value === undefined && kind === 'codec') return notFoundReply(call, context)
   if (value === undefined) throw notFound()
-  // A PUT must name the expiry, so its client has to know it.
+  // A PUT of an entry that expires is refused unless it names an expiry (`mustKnowExpiry`), so a
+  // read tells the client the present one.
   const expiresAt = keptExpiryMs(siblings) || undefined
   const entry = {
     id,
@@ -78,7 +82,8 @@ export async function getEntry(call: Call): Promise<Reply> {
     from,
     unreadable: error && plainError(error)
   }
-  // A context would let a write replace the sibling that could not be read.
+  // If a sibling could not be read, the answer has no context. With one, the client's next write
+  // would replace a value that she has never seen.
   if (kind === 'untyped' || error !== undefined) return jsonReply(entry)
   return outlined === undefined
     ? contextReply(entry, context)
@@ -87,7 +92,8 @@ export async function getEntry(call: Call): Promise<Reply> {
 
 export async function putEntry(call: Call): Promise<Reply> {
   const { collection, kind, outlined, id, key, context } = await writableOf(call, true)
-  // Only the context of a codec spares a write the read of the entry.
+  // A write reads the stored entry, and so needs the grant to read, unless it is that of a codec
+  // and has a context.
   const readsEntry = context === undefined || kind === 'data type'
   if (readsEntry) mustGrantKey(call.login, key, 'read')
   mustBeWholeValue(call.request)
@@ -102,8 +108,8 @@ export async function putEntry(call: Call): Promise<Reply> {
     )
     return contextReply(plainWrite(written), entryContextOf(key, written.outline))
   }
-  // `decoding` waits until the heap has space for this weight. `adding` refuses a new entry in a
-  // full list.
+  // The other cases: a data type without a context, and a codec with or without one. Without a
+  // context, a codec's value replaces whatever is stored now.
   const result = await call.decoding(weight, async () => {
     const value = jsonOf(body)
     return call.adding(key, (): Promise<PutResult> => {
@@ -231,7 +237,9 @@ function storedWeightOf({ peer, withReadPermit, target }: Call, key: Uint8Array)
 function openCollection({ peer, request, settings, target }: Call, check?: Check): Opened {
   const name = target.text('collection')
   const options = settings.collections.get(name)
-  // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
+  // Another program may have stored a number that JavaScript would round. `exactly` refuses to
+  // decode such a value, so that no read shows the rounded number, and no PATCH writes it back. A
+  // PUT keeps nothing of the stored value, and needs no such guard.
   const isExact = options !== undefined && request.method !== 'PUT'
   const used = isExact ? exactly(options) : (options ?? untyped)
   const open = <Value>(given: CollectionOptions<Value>): Collection<Value> =>

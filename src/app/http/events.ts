@@ -27,8 +27,8 @@ export function eventsReply(call: Call, listing: Listing): Reply {
     status: 200,
     // Without the second header, nginx holds events back until its buffer is full.
     headers: { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
-    // The feed is begun before the first part is asked for, so that its refusal still gets a
-    // status.
+    // The feed is opened as soon as the response is built, and not at the first read of its body.
+    // If it is refused, the client then still gets an HTTP error status.
     body: signal => streamParts(call, listing, new FeedEvents(call, listing, cursor, signal))
   }
 }

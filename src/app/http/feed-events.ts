@@ -2,8 +2,9 @@
  * Turns the pages of a list's change feed into server-sent events. A page becomes one event, or
  * several if it is large. The next page is read only when the client asks for more.
  *
- * A stream declares the memory that it uses with `call.hold`. An amount above `smallBytesMax`
- * counts against the user's memory limit (`request-limiter.ts`).
+ * A stream declares the memory that it uses with `call.hold`. It is *small* while that is at most
+ * `smallBytesMax`, and *large* above. A stream may become large only while its user and the server
+ * are below their memory limits (`request-limiter.ts`). Once it is large, it may grow.
  *
  * Backpressure: a large page that exceeds the memory limit is dropped. The stream then waits with
  * nothing but its cursor, and follows the list anew from there, as a client would that had lost its
@@ -131,11 +132,13 @@ export class FeedEvents {
     const firstUnfit = page.remaining.findIndex(item => !rows.add(this.#listing.rowOf(item)))
     const isLast = firstUnfit < 0
     page.remaining.splice(0, isLast ? Infinity : firstUnfit)
-    // Reserved memory is kept until the last event, so that no page is dropped halfway.
+    // Until the page's last event, the stream holds an extra `smallBytesMax`. That keeps it large,
+    // so the limit cannot drop the page halfway.
     if (!this.#tryHold(page.bytes + rows.bytes + (isLast ? 0 : smallBytesMax))) return 'over limit'
     if (isLast) this.#cursor = page.cursor
     else {
-      // The cursor stays before the page, so a client that resumes gets the whole page again.
+      // The cursor stays before the page, so a client that resumes gets the whole page again. A
+      // page with `reset` begins the list anew, so the place before it is the empty cursor.
       if (page.reset) this.#cursor = ''
       this.#unfinishedPage = { ...page, reset: false }
     }

@@ -2,6 +2,11 @@
  * The request pipeline of `dynamesh/http`: the origin check, routing, authentication and rate
  * limits, in this order. Then the route checks the login's permissions (*grants*), and answers by
  * the peer's public calls.
+ *
+ * `httpHandler` makes the `Server`, which has what all requests share, and an `Exchange` handles
+ * one request. Three things protect the server's memory: `limiter` bounds each user's requests and
+ * bytes in flight, `reads` hands out *permits* to begin a read, and `heap` bounds the size of the
+ * values that are decoded at a time.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
@@ -24,9 +29,10 @@ import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
 /** Enough for a list's name and two bounds of the longest kind, with every byte percent-encoded. */
 const urlLengthMax = 16 * 1024
 /**
- * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
- * answer keeps its permit while its client takes the first parts. Every permit expires after
- * `permitMs`, so that a read which waits for a silent owner holds up no other.
+ * The size of a read shows only when its result is in memory, which is too late to refuse it. So
+ * only a few reads begin at a time. A large answer keeps its permit for a moment, while its client
+ * takes the first parts. Every permit expires after `permitMs`, so that a read which waits for a
+ * silent owner holds up no other.
  */
 const readPermitsMax = 8
 const permitMs = 5
@@ -79,8 +85,8 @@ class Exchange {
   readonly #askLogin: () => unknown
   #admission: Admission | undefined
   /**
-   * True once a write has passed the checks here, so that a failure may not say that nothing
-   * happened.
+   * True once a write has passed the checks here. After that, an unexpected error must not tell the
+   * client that nothing was written.
    */
   #mayHaveWritten = false
 

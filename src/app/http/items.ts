@@ -40,13 +40,14 @@ export function itemRow(
 
 /**
  * A value is given as text if it is UTF-8. But JSON writes a zero byte as `\u0000`, so 1 MiB of
- * zeros would take 6 MiB. Where the values of a key would not fit a page, each takes the shorter
- * form.
+ * zeros would take 6 MiB. So where the values of a key would not fit a page, each takes the shorter
+ * of text and base64.
  */
 export function siblingsJson(siblings: readonly SiblingInfo[]): readonly Uint8Array[] {
   const usualBytes = siblings.map(({ value }) => usualBytesOf(value))
   const fitsAsText = usualBytes.reduce((sum, bytes) => sum + bytes, 0) <= rowsBytesMax
-  // The `text` of a sibling is not used, because it would stay on the heap until all are done.
+  // A sibling's own field `text` is not used. It keeps the decoded string, so the strings of all
+  // siblings would be on the heap together.
   return siblings.map(({ value, writer, wallTimeMs, expiresAt, requestId }, index) => {
     const prefersText =
       value !== undefined && (fitsAsText || (usualBytes[index] ?? 0) <= base64BytesOf(value))

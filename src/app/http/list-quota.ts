@@ -21,8 +21,8 @@ export class ListQuota {
   }
 
   /**
-   * Makes a write that may add `key` to its list. It calls `onRead` for each step of the count.
-   * Throws `ERR_LIST_FULL`.
+   * Makes a write that may add `key` to its list. The list is counted in several range reads, and
+   * `onRead` is called for each. Throws `ERR_LIST_FULL`.
    */
   async adding<Result>(
     grants: readonly Grant[],

@@ -38,8 +38,9 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     if (steps.length > 0) call.charge(1, 0)
     const step = await readStep(call, listing, rows, next, Math.min(itemsLeft, stepItems))
     steps.push(step)
-    // A step that is short for another reason than its bytes counts as a full one, so that the
-    // number of steps is bounded.
+    // A step may return fewer items than it asked for. If its limit on bytes has ended it, only
+    // those items count. Otherwise it counts as a full step all the same, so that a page takes a
+    // bounded number of steps.
     itemsLeft -= step.bytes >= stepBytes ? step.items : stepItems
     readBytes += step.bytes
     next = step.next

@@ -27,8 +27,8 @@ export interface User {
 /** One request that was admitted. */
 export interface Admission {
   /**
-   * Counts further work of the request. It is never refused, but later requests of the user wait
-   * for it.
+   * Counts further work of the request. It is never refused, but it uses up the user's rate, so her
+   * later requests may be.
    */
   charge(requests: number, writtenBytes: number): void
   /**

@@ -10,7 +10,10 @@ import type { SiblingInfo } from '../../store/api/requests.ts'
 import { readableValues } from '../../store/peer/operations/readable-values.ts'
 import { mustBeAsStored } from './exact-codec.ts'
 
-/** What the merge below has found. A codec has no other way to give conflicts. */
+/**
+ * Wraps what the `merge` of `untyped` has found: the value, and its conflicts. A merge can only
+ * return a value, so both travel in this wrapper, and `decoded` unpacks it.
+ */
 class Guessed {
   readonly read: { readonly value: unknown; readonly conflicts?: Conflicts }
 

@@ -23,7 +23,9 @@ const plainTypes = [
 export const acceptPatch: Readonly<Record<string, string>> = { 'accept-patch': mergePatchType }
 
 export function mustBePlainWrite({ headers, method }: Request): void {
-  // The store has no conditional writes. An ignored condition would be a lock that everybody gets.
+  // The store has no conditional writes. A client may use one as a lock, as in "create this key
+  // only if it is new". If the condition were ignored, every client would believe that it had got
+  // the lock.
   const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(name =>
     headers.has(name)
   )
@@ -82,7 +84,8 @@ export function mustBePlainJson(request: Request): void {
 
 /**
  * Refuses a body that looks like a JSON Patch: applied as a merge patch, its steps would replace
- * the entry. A client that means that says so by the media type.
+ * the entry. A client that really wants to store such an array says so, by sending the media type
+ * of a merge patch.
  */
 export function mustNotBeJsonPatch(request: Request, patch: unknown): void {
   if (mediaTypeOf(request) !== mergePatchType && isJsonPatch(patch)) throw otherPatch()

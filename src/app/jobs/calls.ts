@@ -25,7 +25,8 @@ export interface Call {
   readonly strand: Strand
   readonly item: string
   /**
-   * The id from which the steps get theirs, and by which the operator retries or abandons the call.
+   * The id from which the steps' request ids are derived, and by which the operator retries or
+   * abandons the call.
    */
   readonly id: string
   readonly author: Author & { readonly via: 'job' | 'hook'; readonly name: string }

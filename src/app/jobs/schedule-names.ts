@@ -1,7 +1,8 @@
 /**
  * Stores the names of the app's cron schedules at each start, to detect those that a deploy has
  * added. A run that was missed in an outage is caught up. But if a schedule is removed in May and
- * put back in July, its June run must be skipped.
+ * put back in July, its stored checkpoint still says May, and its June run must not be caught up.
+ * So a schedule that the last start did not have skips all runs until now.
  */
 import { pause } from '../../store/support/pause.ts'
 import { anyJson } from '../actions/stored.ts'

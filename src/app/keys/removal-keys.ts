@@ -6,8 +6,9 @@
 import { teamsActionName } from './action-keys.ts'
 
 /**
- * Marks a removal in the id of an intent record or of an action. It is "delete" in hex digits,
- * because ids may have only those there.
+ * Marks a removal in the id of an intent record or of an action. An *intent record* is the note
+ * that is stored before a change of several keys. The marker spells "delete" in hex digits, because
+ * that part of an id may have only those.
  */
 export const removalMark = '-de1e7e'
 
@@ -17,9 +18,8 @@ export const removalMark = '-de1e7e'
  */
 export const accountRemovalMark = '\n\t\r \n\t\r '
 /**
- * Begins the id of a sign-up's *intent record*, the note that is stored before a change of several
- * keys. That record is the sign-up's first write, and this marker gives it no priority. So a full
- * server refuses the sign-up before it has changed anything.
+ * Begins the id of a sign-up's intent record. That record is the sign-up's first write, and this
+ * marker gives it no priority. So a full server refuses the sign-up before it has changed anything.
  */
 export const signUpMark = 'sign-up/'
 

@@ -53,7 +53,9 @@ export function eraseDeletedTeams(dependencies: EraserDependencies): void {
 
 /**
  * Makes sure that the team is deleted and has no members. After a crash some members may be left,
- * and after a restore the team's state may lack the delete.
+ * and after a restore from a backup the team may be in this queue although its authoritative state
+ * does not say that it is deleted. So the delete is agreed once more, and `settle` writes it to the
+ * lists of members.
  */
 async function close(memberships: Memberships, team: string): Promise<void> {
   const { refusal } = await memberships.agree(team, { type: 'delete' }, undefined, randomDigits())

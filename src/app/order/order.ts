@@ -253,9 +253,10 @@ function ranked<Item extends Placed>(
 }
 
 /**
- * The neighbours of a new item that goes to the default column. Only the data type knows that
- * column's name. So if all items are in named columns, they all count as neighbours: a position
- * before or behind them all is at the top or the end of any column.
+ * The neighbours of a new item for which the caller has named no column. Such an item goes to the
+ * default column, which the app has given to `place()`, so only the data type knows its name, and
+ * this function does not. So if all items are in named columns, they all count as neighbours: a
+ * position before or behind them all is at the top or the end of any column.
  */
 function rankedForDefault(items: readonly Placed[], index: number | undefined): Ranked<Placed>[] {
   const unnamed = ranked(items, '')

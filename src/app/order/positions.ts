@@ -1,16 +1,20 @@
 /**
- * Fractional indexing: a position is a text that sorts, and between any two there is another. A
- * position is a path of keys of `fractional-indexing`.
+ * Fractional indexing: a *position* is a text by which items are sorted, and between any two
+ * positions there is another. So moving an item rewrites only that item. `order.ts` calls this.
  *
- * - A key alone grows with every few inserts at one place. A path goes one level down instead,
- *   where it counts in whole numbers.
+ * The library `fractional-indexing` makes *keys* with that property. A key is a whole number,
+ * followed by an optional fraction. A position is a *path* of such keys, like the section number
+ * 5.2.1. For example, `52051234` is the path of the keys `52` and `51234`. The reasons for this
+ * form:
+ * - A single key grows by a digit with every few inserts at one place. A path instead goes one
+ *   level down, where further inserts count in short whole numbers again.
  * - The last key of a new position is random, so two people who insert at one place get different
  *   positions.
  * - Keys have the digits 1 to 9, and 0 separates them. Digits sort in every locale as they do by
  *   code unit, which letters do not.
  *
- * A *key* is a whole number, followed by an optional fraction. For example, `52051234` is the path
- * of the keys `52` and `51234`. A *rank* is a position with the item's id as one more key.
+ * Two items may still have the same position, or none. So items are compared by their *rank*, which
+ * is the position with the item's id as one more key.
  */
 import { generateKeyBetween } from 'fractional-indexing'
 
@@ -75,13 +79,17 @@ function pathBetween(lower: Path, upper: Path): Path {
       : undefined
   const before = branchOf(upper, level, key => shortKeyBetween(undefined, key))
   if (after === undefined) return before ?? lower
-  // The shorter branch wins. But a branch at the level of the upper item's id is avoided: an app
-  // that sorts by position alone would show it after that item.
+  // The shorter branch wins. But the last key of `upper` is its item's id, and a branch at that
+  // level would begin with that item's whole position. It would come first by rank, but an app that
+  // sorts by position alone would show it after that item. So it is avoided.
   if (before === undefined || before.length >= upper.length) return after
   return before.join('').length < after.join('').length ? before : after
 }
 
-/** Follows a path beyond `level`, and leaves it at the first key that has a short neighbour. */
+/**
+ * Returns a path right next to `path`. It keeps the keys up to `level`, and goes on along `path`
+ * until `neighbourOf` finds a short key beside the one there, which ends the result.
+ */
 function branchOf(
   path: Path,
   level: number,

@@ -5,7 +5,9 @@
 
 /**
  * An action's `waitsFor` lists kinds of `DevicePart`, which are the components that have unsent
- * work of their own, such as `file` for the uploads. `inTab` prefixes a kind whose work only one
- * tab has. `founding` prefixes the id of an earlier action that creates a team.
+ * work of their own, such as `file` for the uploads. The list can also have two sorts of prefixed
+ * names:
+ * - `inTab` and a kind: that component's work is only in the memory of one tab.
+ * - `founding` and an id: an earlier action that creates (*founds*) a team must be answered first.
  */
 export const awaited = { inTab: '@tab ', founding: '@founding ' } as const

@@ -1,6 +1,8 @@
 /**
- * Optimistic updates before the peer has loaded: the server-rendered rows, with the page's edits on
- * top.
+ * Optimistic updates on a server-rendered page, before its peer has loaded. The server has put some
+ * entries (*rows*) into the HTML, as a `Rendered`: either one entry, which has an `id`, or a range
+ * of a list. The user can edit them at once. `edits.ts` queues each edit for the peer, and calls
+ * `set` here, so that the page shows the rendered rows with the edits on top.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { Entry } from '../../store/api/collections.ts'
@@ -22,6 +24,7 @@ export function earlyRows<Value>(rendered: Rendered<Value>): EarlyRows<Value> {
   return earlyRowsByRendered.get(rendered) as EarlyRows<Value>
 }
 
+/** An id as a binary string of its UTF-8 bytes, which sorts in the order of the stored list. */
 const nameOf = (id: string): string => toMapKey(utf8(id))
 
 /** An edited row keeps the conflicts of the fields that the edit leaves alone, as its entry will. */

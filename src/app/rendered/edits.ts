@@ -28,7 +28,10 @@ export interface EditDependencies<Value> {
 
 type Change<Value> = (value: Value | undefined) => Value | undefined
 
-/** Each call asks for its `dependencies`, because an event handler may be older than the peer. */
+/**
+ * Returns the three calls. Each asks for the `dependencies` anew, because an event handler that
+ * holds these calls may have been made before the peer had loaded.
+ */
 export function editsOn<Value>(dependencies: () => EditDependencies<Value>): Edits<Value> {
   const target = (): Edits<Value> => {
     const { peer, collectionOf, rendered } = dependencies()
@@ -69,8 +72,9 @@ function baseOfEdits<Value>(
           from: boundBytes(initial.from),
           to: boundBytes(initial.to),
           reverse: initial.reverse,
-          // The screen's own live value takes over from this one, and must not get fewer rows than
-          // it shows.
+          // The live value that the screen shows takes over from this one, and must not get fewer
+          // rows than are on the screen. Those are the rendered rows, and at most one more for each
+          // queued edit.
           limit: initial.writes.length + waitingMax
         })
   bases.set(initial, { peer: collection.peer, live })

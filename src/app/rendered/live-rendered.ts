@@ -56,7 +56,8 @@ export function liveRendered<Value, Part extends string | Range = Range>(
     const state = rows.snapshot()
     const isOfPeer = rows !== early?.shown && rows !== noRows
     if (isOfPeer) {
-      // Until the peer has read, the screen keeps what it has.
+      // Until the peer has read, its live value is empty, or has just the rendered rows without the
+      // page's edits. The screen keeps what it has meanwhile.
       const isUnread = state === noRows.snapshot() || state === (rendered && firstValue(rendered))
       if (isUnread) return lastShown
       if (early !== undefined) early.isReplaced = true
@@ -93,6 +94,9 @@ export function liveRendered<Value, Part extends string | Range = Range>(
       dependencies = { peer, collectionOf, rendered: undefined }
       if (peer !== undefined) makeWaitingEdits(peer)
       const rows = peer === undefined ? noRows : open(peer)
+      // The store marks rendered rows as outdated if the page has already shown a newer state of
+      // their list, as when a router fetched them long before the click. They must not stay on the
+      // screen.
       const isEarly = source.snapshot() === early?.shown
       if (isEarly && rendered && outdatedRows.has(rendered)) lastShown = noRows.snapshot()
       source.set(rows)

@@ -7,7 +7,8 @@ import { cell, type Cell } from '../../store/support/live.ts'
 
 /**
  * The logged-in user by cluster, or by the empty text for a session that names none. `undefined`
- * stands for nobody. A server opens no session, so there the map is empty.
+ * stands for nobody. This module also runs on a server that renders pages. No session is opened
+ * there, so the map stays empty.
  */
 export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__PURE__ */ cell<
   ReadonlyMap<string, string | undefined>

@@ -102,8 +102,9 @@ export async function moveUploads(
     for (const result of await Promise.allSettled(Array.from({ length: movesMax }, work)))
       if (result.status === 'rejected') throw notMovedError(folder, result.reason)
   }
-  // First come the records of deleted files, then the files, and last their receipts (*arrivals*),
-  // which tell a device that the server has its file.
+  // The tombstones of deleted files go first, so that no deleted file is uploaded. Then come the
+  // files, and last the markers of finished uploads (*arrivals*). A marker tells a device that the
+  // server has its file, so it must not be in the bucket before that file.
   await move(`${tombstonesFolder}/`, ({ path }) => bucket.extended?.delete(path))
   await move('', file => upload(folder, file, bucket, calls))
   await move(`${arrivalsFolder}/`, ({ path }) => bucket.extended?.arrivals?.add(path))

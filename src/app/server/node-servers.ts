@@ -3,8 +3,8 @@
  * everything else. A server becomes known in one of two ways:
  *
  * - The app calls `attach`. Its server's requests and WebSockets are then both intercepted.
- * - A framework hides its server, and passes requests to the app's route. That server is found by
- *   its answers (`findServerOf`), and only its WebSockets are intercepted.
+ * - A framework hides its server, and passes requests to the app's route. That server is found when
+ *   it sends one of dynamesh's answers (`findServerOf`), and only its WebSockets are intercepted.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
@@ -33,7 +33,11 @@ export class NodeServers {
   readonly #sockets = new Set<Duplex>()
   /** The open servers of frameworks, which were found by their requests. */
   readonly #frameworkServers = new Set<Server>()
-  /** The hosts for which an answer of the handler is on its way out. */
+  /**
+   * The `Host` headers of the requests that the app's route has just answered. When a server
+   * finishes a response with such a header, on one of dynamesh's paths, it is the server that is
+   * sought.
+   */
   readonly #hostsBeingAnswered = new RecentMap<string, true>(64)
   #isClosed = false
 
@@ -50,9 +54,9 @@ export class NodeServers {
 
   /**
    * Finds the server that has received a request, in order to take its WebSockets. Next.js and
-   * SvelteKit give a route neither a WebSocket nor their server. But a device asks for the list of
-   * peers before each WebSocket, and a diagnostics channel of Node.js tells which server has sent
-   * an answer.
+   * SvelteKit give a route neither a WebSocket nor their server. But a diagnostics channel of
+   * Node.js tells which server has sent a response. A device makes a plain request, for the list of
+   * peers, before it opens a WebSocket, so the server is found in time.
    */
   findServerOf({ headers, url }: Request): void {
     this.#hostsBeingAnswered.set(headers.get('host') ?? new URL(url).host, true)
@@ -109,7 +113,10 @@ export class NodeServers {
     }
   }
 
-  /** Makes `close` end the server's WebSockets, or the whole app at a framework's last server. */
+  /**
+   * Makes `close` end the server's WebSockets. If this is the last open server of a framework,
+   * `close` stops the whole app instead.
+   */
   #patchClose(server: Server, sockets: ReadonlySet<Duplex>): void {
     const close = server.close.bind(server)
     const restoreKeepAlive = this.#handlers.isBehindBalancer ? extendKeepAlive(server) : undefined
@@ -165,9 +172,10 @@ function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): s
 }
 
 /**
- * Makes the server emit upgrades for the mesh's path. Node.js emits an upgrade only if somebody
- * listens, but then each one. Java's client offers HTTP/2 by an upgrade with every request, and the
- * app must go on answering those as plain requests. `shouldUpgradeCallback` allows that.
+ * Makes the server emit upgrades for the mesh's path. Without a listener for `upgrade`, Node.js
+ * treats a request with that header as a plain one. With a listener, it emits every such request as
+ * an upgrade. But Java's client offers an upgrade to HTTP/2 with every request, and the app must go
+ * on answering those. So `shouldUpgradeCallback` keeps them plain.
  */
 function listenForWebSockets(
   server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean }

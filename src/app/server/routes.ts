@@ -128,8 +128,10 @@ export class Routes {
   }
 
   /**
-   * True if the device has data from an earlier key of this app, which means that the server has
-   * lost its folder (`../session/mesh-paths.ts`).
+   * True if the device must be refused, because this server has lost the data that the device
+   * knows. A server keeps its key in its data folder, and makes a new key in an empty folder. A
+   * device says in a header under which key it got its data (`../session/mesh-paths.ts`). If that
+   * is an earlier key of this app, the folder was lost, and the device would be shown empty lists.
    */
   #knowsOtherData({ headers }: Request): boolean {
     const { authority, keyMadeAtMs = 0, takesAllDevices, settings } = this.#dependencies
@@ -138,9 +140,10 @@ export class Routes {
     // The data of another cluster is that of another app, which once ran at the same address.
     const isOfThisApp = known.startsWith(knownData(cluster, ''))
     if (takesAllDevices || !isOfThisApp || known === knownData(cluster, authority)) return false
-    // A device that knows a newer key than this server's has met only an empty folder, which stood
-    // in for this one, so it is let in. A key without a time was made by an earlier release, and so
-    // counts as older than any key that has one.
+    // The device's key may also be newer than this server's. Say that the server once ran for an
+    // hour without its volume, on an empty folder, and Ada's first visit fell into that hour. The
+    // real folder is back now, so she is let in. A key without a time was made by an earlier
+    // release, and so counts as older than any key that has one.
     if (Number(headers.get(knownSinceHeader)) > keyMadeAtMs) return false
     logger.warn(
       `A browser says that it has data of this app from before the key in ${folder} was made. It ` +

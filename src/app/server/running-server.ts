@@ -37,8 +37,9 @@ export interface Store {
   readonly authority: string
   readonly keyMadeAtMs?: number | undefined
   /**
-   * True if the server also admits the devices that have data from an earlier key of this app. It
-   * is false while the folder may have taken the place of a lost volume.
+   * True if the server also admits the devices that have data from an earlier key of this app. A
+   * server makes a new key when it starts on an empty folder. While that may be because its volume
+   * is lost, this is false, so that those devices are not shown empty lists.
    */
   readonly takesAllDevices: boolean
   readonly uploads: string
@@ -49,6 +50,7 @@ export interface Store {
   isReady(): boolean
   /** Staggers reconnects: counts a tab that is about to connect, and returns its delay. */
   tabWaitMs(): number
+  /** Makes the command line's bulk writes wait while many jobs and hooks do (`backlog`). */
   paceImportsBy(backlog: () => number): void
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
   close(): Promise<void>
@@ -233,7 +235,8 @@ export class RunningServer {
 
   #stopWithPeer({ folder, logger }: Settings): void {
     const { peer } = this.#store
-    // The peer would go on with an empty store, and tell devices that their lists are empty.
+    // If the data folder vanishes, the peer is stopped. It would otherwise go on with an empty
+    // store, and tell devices that their lists are empty.
     peer.addEventListener('storage:lost', ({ detail }) => {
       if (detail.code !== 'ERR_STORE_EVICTED') return
       logger.warn(`${folder} was deleted or unmounted. Mount it or restore it, and start again.`)

@@ -70,7 +70,7 @@ export function startServices(
     // A result of another shape is left to the checks of the handlers.
     if (typeof who.user !== 'string') return who as HttpLogin
     const { user, grants = [] } = who
-    // This route only says who is logged in.
+    // The root route of sessions only says who is logged in, so it need not read the user's teams.
     if (new URL(request.url).pathname === paths.sessions) return { ...who, grants }
     const isTeamOfFile = teamsOfFile(request, paths.files)
     return { ...who, grants: (await teams?.grantsOf(user, grants, isTeamOfFile)) ?? grants }
@@ -103,8 +103,9 @@ export function startServices(
     const appActions = options.actions?.(peer, teams as never)
     const definitions = teams === undefined ? appActions : { ...appActions, ...teams.actions }
     const actions = definitions && serveActions(peer, definitions, { onError })
-    // Without the option `jobs`, this process may be a maintenance script. So the app's stored
-    // schedules count as removed only once it has served a request.
+    // Without the option `jobs`, this process may be a maintenance script. A script must not make
+    // the app's stored cron schedules count as removed, just because it declares none. So that
+    // happens only once the process has served a request, which proves it to be the app.
     const provenApp = options.jobs === undefined ? serving : undefined
     const background = startBackground(
       { peer, teams, namesUnder: host.namesUnder, onError, provenApp },

@@ -1,7 +1,8 @@
 /**
  * `startServer`, which keeps one server for each data folder in a process. Next.js loads a module
  * once for each route, and again after each edit, and each copy calls `startServer`. A later call
- * only replaces the running server's rules, because the newest copy has the newest ones.
+ * starts no second server. It only replaces the app's code in the running one (its *rules*, such as
+ * the login, the model, the actions and the jobs), because the newest copy has the newest code.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { abortOnStop } from '../runtime/stopping.ts'

@@ -117,7 +117,8 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
   const devices = new Map<string, Peer[]>()
   const renew = (user: string): Promise<unknown> =>
     Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
-  // The call of a device may resolve before a slow server has answered.
+  // Resolves when each device that is online has sent its writes. A test cannot rely on having
+  // awaited them, because a write may resolve before a slow server has answered.
   const sent = (): Promise<unknown> =>
     Promise.all(
       [...devices.values()].flat().map(async peer => {
