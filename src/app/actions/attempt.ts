@@ -51,7 +51,7 @@ export interface RetryState {
   readonly unrecorded: Map<string, string>
   /** The results of steps that a stored record cannot hold whole, kept for a retry. */
   readonly results: Map<string, CachedResult>
-  /** The keys of the steps' large records, which are dropped when the action is answered. */
+  /** The keys of the steps' large records, which are emptied when the action is answered. */
   readonly largeRecords: Set<string>
 }
 

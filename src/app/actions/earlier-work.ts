@@ -92,9 +92,9 @@ export class EarlierWork {
  * team.
  *
  * Offline, Ada creates a team, adds a report to it, and sends the action "submit". Suppose that she
- * was removed from another team meanwhile. Her next ticket then lacks the new team too, until its
- * creation is answered (`teams/README.md`). For that moment her report is refused, and "submit"
- * would arrive without it. So "submit" waits for the creation.
+ * was removed meanwhile from another team that she had created. Her next ticket then lacks the new
+ * team too, until its creation is answered (`teams/README.md`). For that moment her report is
+ * refused, and "submit" would arrive without it. So "submit" waits for the creation.
  */
 export function foundingsAmong(
   earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]

@@ -36,7 +36,8 @@ export interface InboxValue {
   readonly isWhole: boolean
   /**
    * After this time, an action may have been carried out although no decision on it is stored any
-   * more. That happens only to an inbox of release 0.3.0, so for any other this is `Infinity`.
+   * more. Only release 0.3.0 let that happen, so this is `Infinity` for an inbox that ends in
+   * `pageMark`.
    */
   readonly forgottenAfterMs: number
   /**

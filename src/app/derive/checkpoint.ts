@@ -28,8 +28,8 @@ export interface ListPosition {
 }
 
 /**
- * `layout` is a fingerprint of which lists the view reads and writes, and `code` is one of the
- * app's function that computes the rows. By them a start notices a changed definition.
+ * `layout` is a fingerprint of which lists the view reads and writes, and `code` is a fingerprint
+ * of the app's function that computes the rows. By them a start notices a changed definition.
  */
 export interface Checkpoint {
   readonly layout: string

@@ -49,7 +49,7 @@ export async function eraseFromIndex(
     const others = value.filter(each => each !== scope)
     if (others.length === 0) await index.delete(id, context, write)
     // A server whose disk is full takes only deletes, and may refuse this put. The erasure must
-    // finish all the same. The erasure's second pass tries again.
+    // finish all the same, and its second pass, an hour later, tries again.
     else await index.put(id, context, others, write).catch(ignoring(/^ERR_QUOTA/))
   }
 

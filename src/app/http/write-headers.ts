@@ -23,9 +23,9 @@ const plainTypes = [
 export const acceptPatch: Readonly<Record<string, string>> = { 'accept-patch': mergePatchType }
 
 export function mustBePlainWrite({ headers, method }: Request): void {
-  // The store has no conditional writes. A client may use one as a lock, as in "create this key
-  // only if it is new". If the condition were ignored, every client would believe that it had got
-  // the lock.
+  // The store has no conditional writes. A client may use a condition as a lock, as in "create this
+  // key only if it is new". If the condition were ignored, every client would believe that it had
+  // got the lock.
   const condition = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].find(name =>
     headers.has(name)
   )

@@ -3,7 +3,7 @@
  * run after a write), history records, and derived lists (materialized views). It connects two
  * parts: the *capture*, which queues an event with each write (`change-capture.ts`), and the
  * *worker*, which takes those events and the jobs from the queue (`worker.ts`). A back end that
- * declares none starts nothing.
+ * declares no such work starts nothing.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'

@@ -8,8 +8,8 @@
  *
  * 1. A row has the version of the team state that it shows, and never replaces a row of a higher
  *    version. So a stalled back end undoes no later change.
- * 2. The team's list shows a gain of access first, and a loss last. So a user whose ticket has the
- *    team is always in the list of members that the team sees.
+ * 2. The team's list shows a gain of access first, and a loss last. So no ticket gives a user more
+ *    access than the other members see in that list.
  * 3. Settling is idempotent. So the remedy for a crash is to settle again.
  *
  * A *row* is an entry of one of those lists, and a row with only a `version` is a tombstone. The

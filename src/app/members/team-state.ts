@@ -382,8 +382,8 @@ export function afterRestore(state: TeamState, restoredMs: number): TeamState {
  * restore may bring back a state in which Ben is a member, and a later list from which he is
  * removed. The old state must not give him his place again. Rows are written only from agreed
  * states, so a row with a higher version than the state proves such a restore, and the state takes
- * that row in. The exception is `dynamesh undo`, which brings a deleted team back by writing newer
- * rows.
+ * that row in. Newer rows have one other source: `dynamesh undo` writes them to bring a deleted
+ * team back.
  */
 export function caughtUp(
   state: TeamState,

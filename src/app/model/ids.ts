@@ -17,7 +17,7 @@ import { userInKey } from '../../store/support/user-name.ts'
 const hashDigits = 19
 /**
  * A longer name is replaced by its hash. The names of stored lists depend on this limit, so it
- * cannot change. Its value leaves space for a collection's name within 80 bytes.
+ * cannot change. It was chosen to leave space for a collection's name within 80 bytes.
  */
 const userScopeLengthMax = 47
 /** The hash of the founder, her generation, a colon and random digits, all in base 36. */

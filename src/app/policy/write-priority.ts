@@ -1,6 +1,6 @@
 /**
  * Admission control on a full disk: says how much of the last free space a write of the app
- * framework may use. A server asks this for each write once its disk is nearly full.
+ * framework may use.
  *
  * A storage keeps a *reserve* of space, and each kind of write may fill a share of it, which is 0
  * for ordinary data. The harder it is for a user to cause a kind of write, the larger its share.

@@ -56,8 +56,8 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
       },
       async apply({ team, users }, { user, update }) {
         await memberships.settle(team, users)
-        // An `update` that returns `undefined` writes nothing. But the sender's page reads every
-        // entry that an action has passed to `update` before it shows the answer. So the page has
+        // An `update` that returns `undefined` writes nothing. But the sender's page reads the
+        // entries that an action has passed to `update` before it shows the answer. So the page has
         // the changed rows when its own call resolves.
         const ofTeam = teamListOf(peer, team)
         const unchanged = (): undefined => undefined

@@ -147,10 +147,10 @@ function faultOfAddress(
 }
 
 /**
- * Refuses an edit of an entry that has been moved to a list of other users. A move leaves a
- * tombstone in the old list, which is marked as `closed` if later edits may not follow the entry.
- * Ben edits a job offline, while Ada moves it to another team. His write would revive the job here,
- * so it would be in both.
+ * Refuses an edit of an entry that has been moved to a list of other users. Ben edits a job
+ * offline, while Ada moves it to another team. His write would revive the job here, so it would be
+ * in both teams. Such a move leaves a tombstone in the old list, which is marked by the special
+ * expiry `moveTombstone.closed`.
  */
 function faultOfLateEdit({ after, written }: CheckedWrite): string | undefined {
   const own = after.siblings.find(({ request }) => request === written.request)
