@@ -1,16 +1,20 @@
 /**
- * The in-memory index of the cache, and its eviction policy, which is LRU with pinning. Copies are
- * evicted in this order:
+ * The in-memory index of the offline cache (`cached-copies.ts`), and its eviction policy, which is
+ * LRU with pinning. The cache holds *copies*: the last known record of a key, or the fact that the
+ * key was absent. A *name* is a key as a string.
  *
- * 1. *Cold* copies: deletes, and delivered writes that nobody has read.
- * 2. The least recently used. The items of a list with a cursor stay for as long as that cursor's
- *    span mark does. Their own age says nothing, because a feed never touches an unchanged item.
+ * The cache has two more kinds of rows for a list. A *span mark* says that an interval of the list
+ * is cached without a gap, and is indexed like a copy. A *cursor* is the position up to which the
+ * list's change feed has been applied. Each cursor has a span mark of its own, the *cursor mark*.
+ *
+ * Copies are evicted in this order:
+ *
+ * 1. *Cold* copies: deletes, and this device's acknowledged writes that nobody has read.
+ * 2. The least recently used. A list with a cursor ages as a whole, by the age of its cursor mark.
+ *    The age of its items says nothing, because a feed never touches an unchanged item.
  * 3. What is watched, beginning with the largest list.
  *
  * The items of an *offline list*, one that the app has named in `keepOffline`, are never evicted.
- *
- * A *span mark* is a cache row which says that an interval of a list is complete, and a *cursor* is
- * a position in the list's change feed (`cached-copies.ts`). A *name* is a key as a string.
  *
  * A *need* is the name of a key or a list that pins copies: it is watched, is kept offline, or has
  * a cursor.

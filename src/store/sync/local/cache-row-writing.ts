@@ -1,8 +1,9 @@
 /**
  * Encodes the rows of the offline cache, and tells span marks from copies. A *copy* is the last
  * known record of a key. A *span mark* says that an interval of a list is cached without a gap. A
- * *cursor* is a position in a list's change feed. `cache-rows.ts` decodes the rows. The two files
- * are apart because a page reads before it has loaded this one.
+ * *cursor* is a position in a list's change feed. `cache-rows.ts` decodes the rows. The decoder is
+ * a file of its own, because a page reads the cache before its engine has loaded, and does not need
+ * the encoder then.
  */
 import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -38,9 +39,10 @@ export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
 }
 
 /**
- * The key of the span mark that vouches for a list's cursor. Its span is empty. A cursor without
- * this mark does not count: release 0.1.0 may have evicted an item of the list and left the cursor,
- * from which the feed would never send that item again.
+ * The key of the span mark that must be stored beside a list's cursor. Its span is empty. A cursor
+ * without this mark is ignored. Release 0.1.0 knows span marks but no cursors, so when it evicts an
+ * item, it deletes the list's marks and leaves the cursor. A feed that resumed from that cursor
+ * would never send the evicted item again.
  */
 export function cursorMarkKey(list: Uint8Array): Uint8Array {
   return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })

@@ -56,7 +56,11 @@ export function spanMarksName(list: string): string {
   return SPAN_MARKS_NAME + list
 }
 
-/** The name of the list that has the span marks of `list`. No text begins with 0xff. */
+/**
+ * Span marks are stored as the items of a hidden list. This returns the name of the hidden list for
+ * `list`. It begins with the byte 0xff, which no UTF-8 text has, so it clashes with no list that is
+ * named by a text.
+ */
 export function spanMarksOf(list: Uint8Array): Uint8Array {
   return concatBytes(SPAN_MARKS, list)
 }

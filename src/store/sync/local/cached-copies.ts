@@ -82,6 +82,9 @@ export class CachedCopies {
    * that was not whole, it is called at the first such loss.
    */
   onListDropped: ((list: Uint8Array) => void) | undefined
+  /**
+   * Holds the rows that {@link load} has scanned for a while, so that lists need not reread them.
+   */
   readonly firstScan = new FirstScan(list => this.#index.needs.watchedLists.has(list))
   readonly #storage: Storage
   readonly #clock: Clock
@@ -94,7 +97,11 @@ export class CachedCopies {
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #index = new CacheIndex(this.#cursors)
   readonly #writes: CacheWrites
-  /** The latest change of each row among the batches that may be retried once there is space. */
+  /**
+   * For each row, the latest operation among other writers' batches that are under way. Such a
+   * batch is retried if the disk is full. This map tells whether a later batch has changed one of
+   * its rows meanwhile (`#writeEvicting`).
+   */
   readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
   #isLoaded = false
@@ -102,7 +109,10 @@ export class CachedCopies {
   #isLimitEnforced = false
   /** The names of the keys that have changed before {@link load} has ended. */
   readonly #changedDuringLoad = new Set<string>()
-  /** How often any list has lost an item. See {@link guard}. */
+  /**
+   * How often any list has lost an item. It serves as a logical clock: {@link guard} notes the
+   * count, and later checks whether its list's latest loss has a higher one.
+   */
   #lossCount = 0
   /** For each list, the count of losses after its latest one. */
   readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
@@ -237,8 +247,10 @@ export class CachedCopies {
   }
 
   /**
-   * Call before caching a value that somebody else has written. If the item is new here, the span
-   * marks around it are outdated, except those within the `current` spans.
+   * Call before caching a value that somebody else has written. Say that a device has all messages
+   * of a chat up to 99, and then reads number 199 alone. Others may have been added in between, so
+   * the span marks around a new item are cut short. That is not needed within the `current` spans,
+   * where a live feed brings every new item.
    */
   recordArrival(key: Uint8Array, current: readonly Span[]): void {
     const name = toMapKey(key)

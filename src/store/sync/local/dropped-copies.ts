@@ -30,7 +30,13 @@ export class DroppedCopies {
 
   /**
    * Resolves when the disk has the cached copy, or when the key's list is no longer marked as
-   * complete there. It also resolves if that commit fails.
+   * complete there. It also resolves if that commit fails. The `cause` says why the replica drops
+   * its copy. A `'deleted'` key needs no cached copy. A `'maybe-deleted'` one must not be cached,
+   * since that could show a deleted value. A `'spare'` copy is one that this peer need not store
+   * any more.
+   *
+   * Whenever a value is dropped without being cached, its list stops counting as complete
+   * (`invalidateListOf`). Otherwise an offline user would see a list with a hole as whole.
    */
   async keep({ key, record, cause }: Drop): Promise<void> {
     const { cache } = this.#view

@@ -83,8 +83,9 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * Keeps the copies while this peer leaves the ring for a sign-out. The sign-out may still be
-   * refused. Its user reads only this replica, so nothing may be missing there then.
+   * Makes this peer keep its copies after it has handed them over. It leaves the ring because its
+   * user signs out, and that sign-out may still be refused. The user then goes on working, and her
+   * reads come from this replica alone, so nothing may be missing there.
    */
   beforeLeaving(): void {
     this.#peer.transfer.keepsCopies = true

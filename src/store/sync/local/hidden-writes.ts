@@ -1,7 +1,7 @@
 /**
- * Keeps a replaced value hidden. Usually a record's context shows that a value was replaced. But
- * some siblings stay in the record, and are hidden only because another sibling names their request
- * in `superseded`. For example:
+ * Keeps a replaced value hidden when the local view merges a new record into the one that it has.
+ * Usually a record's context shows that a value was replaced. But some siblings stay in the record,
+ * and are hidden only because another sibling names their request in `superseded`. For example:
  *
  * 1. A client sends the write A twice, and two coordinators store it under two dots.
  * 2. The user replaces A with B. B's context has only the first dot, so the second copy of A stays
@@ -9,7 +9,7 @@
  * 3. The user replaces B with C. The page of the feed that brings C leaves out C's `superseded`.
  *
  * After a plain merge nothing would name A any more, and the user would see A again beside C. The
- * same happens to a write that the coordinator of its successor did not know.
+ * same can happen without a second dot, if B's coordinator had not received A when it stored B.
  */
 import { supersededWritesMax } from '../../../dynamo/core/limits.ts'
 import {

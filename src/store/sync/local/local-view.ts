@@ -9,6 +9,10 @@
  *
  * A *span* is an interval of a list's keys. It is *complete* if the device has all its items as of
  * one moment. A peer with a full replica stores no cached copies.
+ *
+ * The view has three helpers. `cache` stores the cached copies, `stored` reads them together with
+ * the replica, and `overlay` is the outbox, which has the own writes. A *name* is a key as a
+ * string.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -248,9 +252,11 @@ export class LocalView {
   }
 
   /**
-   * Call before a record from owners is applied. A new item shows that the complete spans around it
-   * are outdated, except those within the `current` spans. This device's own writes are always
-   * shown on top, and outdate nothing.
+   * Call before a record from owners is applied. Say that a device has all messages of a chat up to
+   * 99, and then reads number 199 alone. Others may have been added in between, so the complete
+   * spans around a new item are cut short. That is not needed within the `current` spans, where a
+   * live feed brings every new item. This device's own writes say nothing about other writers, and
+   * cut no span.
    */
   recordArrival(
     key: Uint8Array,
@@ -321,8 +327,9 @@ export class LocalView {
   /** Call when the replica has stored a change of the key. */
   replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
     if (!hasValue(before) && this.#mayMissWrites(key)) this.recordArrival(key, record, false)
-    // The replica takes the place of the cached copy only once it has all of its writes. One that
-    // lags may get one write and still lack another, which the user has seen and would then lose.
+    // The cached copy is deleted only once the replica has all of its writes. A lagging replica may
+    // get one write and still lack another that the user has seen, which would vanish from her
+    // screen with the cached copy.
     if (this.cache.mayHave(key) && this.#dependencies.protocol.holds(key))
       void this.cache.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
     // The cached copy says that the key was absent, but this write has arrived since. Left there,

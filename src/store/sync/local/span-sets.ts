@@ -61,9 +61,11 @@ export function withComplete(spans: readonly Span[], added: Span): readonly Span
 const completeSpansMax = 32
 
 /**
- * Ends the complete spans before an item that has been added since their moment. Say that a device
- * has the messages up to 99, and then reads number 199 alone. It may lack any of those in between.
- * The `current` spans get all new items in order, so what lies in one of them stays complete.
+ * Cuts the complete spans short at `name`, an item that is new to the device. Say that a device has
+ * all messages of a chat, up to 99, and later reads number 199 alone. The list has changed since it
+ * was complete, so the span around 199 now ends before that item, and a range that includes it no
+ * longer counts as whole. A span within the `current` spans is not cut, because a live feed brings
+ * all new items there.
  */
 export function endedBefore(
   spans: readonly Span[],

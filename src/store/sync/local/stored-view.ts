@@ -261,7 +261,10 @@ export class StoredView {
     }
   }
 
-  /** Large values have rows of their own. */
+  /**
+   * Large values have rows of their own. This reads them into the record. If they are more than one
+   * read may return (`readBytesMax`), it takes only the first siblings.
+   */
   async #withValues(key: Uint8Array, copy: StoredRecord): Promise<WholeRecord | undefined> {
     const siblings = siblingsFrom(copy, undefined, readBytesMax)
     const record = siblings.length === copy.siblings.length ? copy : siblingsAlone(siblings)
@@ -286,7 +289,8 @@ function confirmedOf(
   const isCachedAsAbsent = kept?.record.siblings.length === 0
   if (replica === undefined || (isCachedAsAbsent && wasDeletedBy(replica, kept.usedMs)))
     return kept && { key, record: kept.record, learnedMs: kept.usedMs }
-  // A replica gets a write about when it is made.
+  // A replica does not store when it got a write. The time of its newest write stands in for that,
+  // because a write usually arrives at once.
   const learnedMs = replica.siblings.reduce(
     (ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),
     kept?.usedMs ?? 0

@@ -1,7 +1,8 @@
 /**
- * Answers where this peer's writes are, and how many keys would be lost with its storage. The
- * {@link Holders} tell which peers have a write. This file chooses them, for a full replica or for
- * any other peer, and adds the cases that both have in common.
+ * Answers where this peer's writes are, for `peer.sync()`, and how many keys would be lost with its
+ * storage, for `forget()` and backups. The {@link Holders} are the object that knows which other
+ * peers have a write. There is one implementation for a full replica, and one for any other peer.
+ * This file picks the right one, and adds the cases that both have in common.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
@@ -34,7 +35,8 @@ export function whereCopiesAre(
 ): SyncState {
   const { ringPeer, options, connectivity } = run
   if (options.durable) return 'on the server'
-  // A peer that has just met the cluster may not have made its hints yet.
+  // The holders go by *hints*, the notes that a copy is still owed to another peer. A peer that has
+  // just met the cluster may not have made those yet, so having no hint proves nothing.
   const mayLackServer =
     servingServers(ringPeer).length === 0 ||
     ringPeer.status === 'joining' ||

@@ -14,6 +14,11 @@
  * A *repetition* is an attempt whose write the owners had already. A *retained* entry stays in the
  * outbox after its delivery, so that it can be sent again if the servers lose it. A *direct* write
  * was sent without waiting in the outbox.
+ *
+ * The sender (`sender.ts`) calls this class, and so does `../requests/write.ts` after a direct
+ * write. `#steps` is the rest of the outbox (`outbox-steps.ts`). An entry's `name` is its key as a
+ * string. Its `seen` is its causal context, and `follows` has the request ids of the writes that it
+ * supersedes and that had no dot when it was made.
  */
 import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -97,17 +102,23 @@ export class Acknowledgements {
       this.#adoptContextOfFirstAttempt(entry, first, receipt)
     const isFromOutbox = this.#steps.isDevice || entry.stage === 'waiting'
     this.#becomeHeldOrDelivered(entry, receipt, outcome)
-    // The callers of the outbox get a success even if fewer than W peers could be reached.
+    // A write that went through the outbox counts as a success even if fewer than W peers could be
+    // reached. So its callers get the status 'ok', and a `w` of at most the number of owners.
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
     const answer: PutOutcome = isFromOutbox
       ? { ...outcome, status: 'ok', w, wallTime: wasSent ? writtenAt : wallTime }
       : outcome
     if (isFromOutbox) this.#steps.callers.acknowledged(entry, answer)
-    // The owners answer with a provisional dot if they know only the write's request id, because
-    // another write has superseded it. Nothing is left to show or to send.
+    // A *provisional* dot is a placeholder (`provisional.ts`). The answer has one if another write
+    // has superseded this one, so that the owners remember only its request id. Nothing is left to
+    // show or to send.
     if (isProvisional(dot)) return this.#steps.remove(entry)
     this.#passOnDot(entry, answer)
+    // The local view caches the write. After a repetition it cannot, because the owners' answer
+    // does not say what the key holds now.
     if (!isRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
+    // The sender reads the key next: to see whether a server has got a `held` write, or to learn
+    // what has become of a repeated write.
     if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)
     else if (isRepetition && this.#steps.isDevice) this.#steps.sender.verifySoon(entry)
     this.#steps.storeAndShow(entry)
@@ -133,11 +144,19 @@ export class Acknowledgements {
     retry.seen = first?.seen ?? nothingSeen
     retry.follows = first?.follows ?? []
     if (first !== undefined) receipt.readBack = first.receipt?.readBack
-    // Without such an entry, the write would stand beside the value that it has replaced. So it
-    // stays out of the view until it is read back, unless a screen has shown it already.
+    // The first attempt's entry is gone, so this device no longer knows what that attempt has
+    // superseded. Shown without that knowledge, the write would stand beside the value that it has
+    // replaced. An empty `readBack` keeps the write out of the local view until the key has been
+    // read again. A retry that is in the outbox is on the screen already, and stays there.
     else if (!this.#steps.entries.contains(retry)) receipt.readBack = emptyRecord
   }
 
+  /**
+   * Fills in the receipt (`entry-state.ts` explains its flags), and moves the entry on. A write *is
+   * at risk* if this peer is not durable. Such a write is retained, unless the peer's own replica
+   * has it. It is `held` if the cluster has servers, none of them has acknowledged it, and the
+   * outbox has to see to it that one gets it (`needsOutbox`).
+   */
   #becomeHeldOrDelivered(
     entry: OutboxEntry,
     receipt: Receipt,
@@ -147,6 +166,8 @@ export class Acknowledgements {
     const isAtRisk = !options.durable
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isRetained = isAtRisk && this.#steps.isDevice && !isInOwnReplica
+    // A dependent write, such as an app's action, is also logged in the device's journal, from
+    // which it can be submitted again after a restore of the servers (`journal.ts`).
     if (entry.isDependent && this.#steps.isDevice) this.#steps.journal?.keep(entry)
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo

@@ -12,9 +12,10 @@
  * "milk" for a concurrent write, and show it beside "tea".
  *
  * So the export also adds the backup dot to the causal context of the outbox entry, as if the write
- * had seen that copy of itself. From there the dot passes to every later write, and into the key's
- * *grave*, the record that outlasts a garbage-collected tombstone. An import therefore finds the
- * exported write superseded.
+ * had seen that copy of itself. When the entry is sent, the owners merge that context into the
+ * key's own. Ben's "tea" then covers the backup dot too, so the import finds the exported "milk"
+ * superseded. That even holds after a delete, because the key's *grave*, which outlasts its
+ * tombstone, keeps the context.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { contextTokenActorsMax } from '../../../dynamo/core/limits.ts'

@@ -11,6 +11,9 @@
  * - after a second, if no peer is reached;
  * - when half of the call's timeout is over.
  *
+ * The outbox (`outbox.ts`) adds each call with `wait`, and reports what the disk and the owners
+ * have answered. `#answerIfDue` applies the rules above, after each such report and on a timer.
+ *
  * A later write of the same key may replace an entry. If Ada types "m" and then "mi", both calls
  * may end up waiting for the entry of "mi" (`transfer`).
  */
@@ -36,10 +39,10 @@ export class Caller {
   entry: OutboxEntry
   readonly request: RequestId
   readonly options: CheckedRequestOptions
-  /** True if its write was made to a fresh read, as an update's is. */
+  /** True if the write was computed from a fresh read of the key, as that of an update is. */
   readonly isEdit: boolean
   readonly sinceMs: number
-  /** How long it waits for a connection. */
+  /** How long the call waits for a connection, if the device has none, before it resolves. */
   connectionWaitMs = 0
   /** Whether its write is on the disk. An error says why the disk has not taken it. */
   row: 'pending' | 'stored' | StoreError = 'pending'

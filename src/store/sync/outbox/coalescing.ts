@@ -1,10 +1,14 @@
 /**
  * Write coalescing: a new write replaces the unsent writes that it contains. A user who types
  * offline makes a thousand edits of one key. Each contains the one before it, so only the last is
- * stored and sent.
+ * stored and sent. The *outbox* (`outbox.ts`), the device's queue of unsent writes, asks this class
+ * which of its *entries* a new write may replace.
  *
- * The exception is a *step*: a write that the servers must validate by itself. A model may allow
- * "draft" to "submitted" and "submitted" to "approved", but not both changes in one write.
+ * The exception is a *step*: an edit that the servers must validate by itself. Say that the app's
+ * model allows "draft" to "submitted" and "submitted" to "approved". Offline, Ada submits a report
+ * and then approves it. Coalesced, that would be one write from "draft" to "approved", which the
+ * servers reject. So the page's own validation marks the second write with `isStep`. The entry
+ * before it then gets `endsStep`, which means that no later write may replace it.
  */
 import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -23,27 +27,37 @@ export class Coalescing {
     this.#steps = steps
   }
 
-  /** The entries whose place the new entry of this write takes. */
+  /**
+   * Returns the earlier entries that the new `entry` of this write replaces: those that its writer
+   * has seen, and that have never been sent. An entry that may have been sent stays, because the
+   * new write needs that entry's dot to supersede it.
+   */
   replacedBy(entry: OutboxEntry, write: Write): readonly OutboxEntry[] {
     const { entries, dependents } = this.#steps
     const seen = entries.of(entry.name).filter(other => entry.hasSeen(other))
     for (const other of seen)
       if (!other.endsStep && this.#isStep(entry, write, other)) this.#endStep(other)
-    // The delete of a batch may never be sent, because one of the batch's puts may be refused. So
-    // it replaces no entry, which would be lost with it.
+    // In a batch of puts and deletes (`batch > 0`), a delete is sent only if all the puts succeed.
+    // So such a delete replaces no entry. If it were never sent, the replaced write would be lost
+    // with it.
     if (entry.batch > 0 && entry.value === undefined) return []
     return seen
       .filter(
         other => other.stage === 'waiting' && other.isReplaceable && !other.mayBeStoredElsewhere
       )
+      // A *dependent* write, such as an action, has rules of its own (`dependent-writes.ts`).
       .filter(other => !entry.isDependent || dependents.mayReplace(other, entry))
   }
 
-  /** True if the servers must validate `earlier` by itself first, as the page did. */
+  /**
+   * True if the servers must validate `earlier` by itself, before they see the new write. That is
+   * only ever so if they validate this device's writes by a model (`isChecked`).
+   */
   #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
     if (this.#dependencies.tickets?.isChecked !== true || entry.isDependent) return false
-    // Coalesced, a delete and a new add would look like an edit of the old entry. The user's role
-    // may allow the first two, and no edit.
+    // `earlier` is a delete. If Ada deletes an item and adds a new one under the same id, the
+    // coalesced write would look like an edit of the old item. Her role may allow her to delete and
+    // to add, but not to edit.
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
     // Edits under two schema versions stay apart too. Their changes may have different units, so
     // after a rejection each is applied to the server's value by itself (`rebasing.ts`).

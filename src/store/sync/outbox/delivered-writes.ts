@@ -8,7 +8,8 @@
  * again. But perhaps Ben has deleted it, and his tombstone has been garbage-collected (*reaped*).
  * Sending it again would then undo his delete. `#wasDeletedAndReaped` tells the two cases apart.
  *
- * The terms, whose types are in `entry-state.ts`:
+ * An *entry* is one write in the outbox. It is `waiting` until the owners acknowledge it, and then
+ * `delivered`. The other terms, whose types are in `entry-state.ts`, are:
  * - A *receipt* is what the device remembers of a write's acknowledgement.
  * - A *retained* write stays on the device's disk after the acknowledgement, for a resend.
  * - A *repetition* is an attempt whose write the owners had already. Their answer does not say what
@@ -47,7 +48,12 @@ export class DeliveredWrites {
     this.#entries = steps.entries
   }
 
-  /** Checks a key's entries against the owners' record, which a read or a feed has brought. */
+  /**
+   * Checks a key's entries against the owners' record, which a read or a feed has brought. A
+   * delivered write that the record lacks is not sent again yet, because the record may be from a
+   * stale owner. The sender first reads the key afresh (`verifySoon`), and then calls
+   * `foundAtOwners` or `missingAtOwners`.
+   */
   compareWith(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.#entries.ofKey(key)) {
       if (entry.stage === 'waiting') this.#recordEcho(entry, record)
@@ -60,7 +66,11 @@ export class DeliveredWrites {
     }
   }
 
-  /** Removes a write that is old enough to have been reaped, unless a restore may need it. */
+  /**
+   * Removes a write that is so old that a delete of it may have been reaped. It stays if the
+   * servers were restored from a backup that may lack it (`mayBeLost`). A client also keeps it for
+   * a future restore, as long as it is still a current value of the key.
+   */
   #removeOldUnlessNeeded(entry: OutboxEntry, record: WholeRecord): void {
     if (this.#steps.mayBeLost(entry)) return
     const isCurrent = record.siblings.some(({ request }) => request === entry.request)
@@ -68,11 +78,11 @@ export class DeliveredWrites {
   }
 
   /**
-   * Records that the owners show a write whose acknowledgement has not come. Suppose that a feed
-   * shows Ada's write, and then a write of Ben that supersedes it. The second record no longer
-   * names her write, so only the dot that she noted from the first, the echo, tells that it is
-   * superseded. The entry's row on the disk gets the echo at that moment, or Ada would see her old
-   * value again after a reload.
+   * Notes the echo of a write whose acknowledgement has not come. Suppose that a feed shows Ada's
+   * write, and then a write of Ben that supersedes it. The second record no longer lists her
+   * request id. It only covers her write's dot, which her device knows from the first record.
+   * Without that dot, the device would show her write beside Ben's. So the echo is stored on the
+   * disk when the second record arrives, or her old value would be back after a reload.
    */
   #recordEcho(entry: OutboxEntry, record: WholeRecord): void {
     entry.recordEcho(record)
@@ -103,15 +113,18 @@ export class DeliveredWrites {
 
   /** True if a write stays retained although it is no longer a current value in `record`. */
   #isNeededAfterRestore(entry: OutboxEntry, receipt: Receipt, record: WholeRecord): boolean {
-    // The write replaced a value, and has expired since. No device keeps the delete of an expiry,
-    // so after a restore from an old backup only this write can take that value away again.
+    // Say that Ada has replaced a door code by one that has expired since. The delete of an expired
+    // value is made by a server, so no device retains it. If a restore brings the old code back,
+    // only a resend of her write can take that code away again.
     if (receipt.isRetained && entry.hasExpiredIn(record)) return true
-    // Here the servers validate writes. Ben's later edit contains Ada's change, but after a restore
-    // they may accept that change only from Ada. So her device keeps its write.
+    // `isChecked` says that the servers validate each write by its user's role. Ben's later edit
+    // contains Ada's change, but after a restore his role may not be allowed to bring that change
+    // back. So her device keeps its write.
     const isChecked = this.#dependencies.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isRetained && isChecked && !isDeleted(record)) return true
-    // The write may not be in a backup yet, and the later edit may be the back end's, which no
-    // device could send again.
+    // The write is seconds old, so the servers' continuous backup may have neither it nor the edit
+    // that has superseded it. That edit may be from the app's back end, and then no device can send
+    // it again.
     return mayNotBeBackedUp(this.#dependencies, entry) && !isDeleted(record)
   }
 
@@ -132,7 +145,10 @@ export class DeliveredWrites {
     state.echo = receipt.earlierEcho
     entry.mayBeStoredElsewhere = true
     if (!receipt.mayBeOfOtherAttempt) {
-      // So the owners' watermark includes this write (`dynamo/core/versions/lost-dots.ts`).
+      // The resent write gets a new dot, but later writes that were lost with it know it by its old
+      // one. So the entry adds the old dot to its context, and lists it as its *former dot*. The
+      // owners can then put the resent writes in their first order
+      // (`dynamo/core/versions/lost-dots.ts`).
       const context = afterPut(entry.seen.context, receipt.dot, receipt.stamp)
       entry.seen = { ...entry.seen, context }
       entry.nameFormerDot(receipt.dot)

@@ -5,7 +5,10 @@
  * once it is sent, nothing is left for her device to do. No other write waits for a dependent one,
  * so no cycle can form.
  *
- * The policy says which writes are dependent, and on what (`store/extension/policy.ts`).
+ * This class belongs to the *outbox*, the device's queue of unsent writes, where a write is an
+ * *entry* and its `name` is its key as a string. The sender asks `holdsBack` before it sends a
+ * dependent write. The app framework says which writes are dependent, and what their *dependencies*
+ * are, such as "the files are uploaded" (`store/extension/policy.ts`).
  *
  * A *part* is a component of a tab with unsent work outside the outbox, such as a file queue. A
  * write is *released* once all that it waits for has reached the server.
@@ -40,14 +43,19 @@ interface EarlierScopes {
 
 export class DependentWrites {
   /**
-   * The earlier scopes of each unsent dependent write that waits for no part. Ada's page may show
-   * the state of her reports alone, and she closes it at "on the server". So that state counts
-   * "submit" too.
+   * For each unsent dependent write that waits for no part, the scopes of the writes before it. The
+   * dependent write counts as unsent in those scopes too. Say that Ada's page shows only the sync
+   * state of the list of reports, and "submit" is a write to another list. If that state said "on
+   * the server" as soon as the report had arrived, she might close the page before "submit" is
+   * sent.
    */
   readonly earlierScopes = new Map<OutboxEntry, EarlierScopes>()
   /** The tabs that have parts, such as files. */
   tabs: ReadonlySet<AskParts> = new Set()
-  /** True while the device gives restored servers the writes that dependent ones may need. */
+  /**
+   * True while the device resends the writes that a restore of the servers has lost. Dependent
+   * writes wait meanwhile, because they may need those writes (`restore-check.ts`).
+   */
   isPaused = false
   readonly #run: Pick<Run, 'clock' | 'connectivity' | 'platform'>
   readonly #entries: Entries
@@ -159,8 +167,9 @@ export class DependentWrites {
   }
 
   /**
-   * Returns true if a write may go first because the server is full. Ada's edit waits for space,
-   * and her removal of the member who fills the server must not.
+   * Returns true if a dependent write may skip the barrier because the server is full. Say that Ben
+   * has filled the server, so that Ada's edit waits for space. Her action that removes Ben must not
+   * wait behind that edit, or neither would ever be sent.
    */
   #mayOvertake(entry: OutboxEntry): boolean {
     const isFull = this.#refusedAsFull !== undefined && isUnsent(this.#entries, this.#refusedAsFull)
@@ -212,8 +221,8 @@ export class DependentWrites {
   }
 
   /**
-   * Waits for the work of a part. All tabs share it, so the first answer counts, and a frozen tab
-   * does no harm.
+   * Waits for a part whose work all tabs share, such as the file queue. Any tab can say that the
+   * work is done, so the first answer counts, and a frozen tab does no harm.
    */
   async #untilPartSent(name: string, dependency: Dependency): Promise<void> {
     const { clock, connectivity } = this.#run
@@ -247,8 +256,9 @@ export class DependentWrites {
   }
 
   /**
-   * Waits for work that any one tab may have, and that ends with that tab. So each tab that runs
-   * must answer.
+   * Waits for a part whose work lives in the memory of a single tab (`isPerTab`). Any tab may have
+   * such work, so every running tab must answer. The wait ends once `silentTabMs` has passed and no
+   * open tab is `busy`, which means responsive but not done yet.
    */
   async #untilTabsSent(name: string, dependency: Dependency): Promise<void> {
     const { clock } = this.#run

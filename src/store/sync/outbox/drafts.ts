@@ -9,9 +9,10 @@
  * ends before that, the next start finds the draft, and sends it like any offline write.
  *
  * A tab repeats its open calls when another tab takes over the peer. So a draft is stored with
- * `callRecords`, by which the peer recognises a repeated call (`taken-calls.ts`). While the peer
- * that made the draft still runs, these records count only once the write has entered the outbox
- * (`isExecuted`).
+ * `callRecords`, by which the peer recognises a repeated call (`taken-calls.ts`). The next leading
+ * tab sends the draft that it finds, so for it such a record means "do not run this call again".
+ * For the peer that made the draft, the call is still running. There the record takes effect only
+ * when the final form, or the draft itself, enters the outbox and sets `isExecuted`.
  */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'

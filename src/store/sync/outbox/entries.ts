@@ -4,9 +4,10 @@
  * have answered or acknowledged. It needs no running peer, so a page can use it before its peer has
  * started.
  *
- * An entry is `waiting` to be sent, `held` (acknowledged, but by no durable peer), `delivered` or
- * `refused` (`entry-state.ts`). Its `batch` is 0 unless it is of a batch with both puts and
- * deletes, whose deletes must wait for the puts.
+ * The *outbox* is the device's queue of its own writes. An entry there is `waiting` to be sent,
+ * `held` (acknowledged, but by no durable peer), `delivered` or `refused` (`entry-state.ts`). Its
+ * `batch` is 0 unless it is of a batch with both puts and deletes, whose deletes must wait for the
+ * puts.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert } from '../../../dynamo/core/errors.ts'
@@ -51,7 +52,8 @@ class StageEntries {
 }
 
 /**
- * Also indexes its entries by scope and by batch. The sync state asks whether a list or a Yjs
+ * The entries at a stage other than `delivered`, which are also indexed by batch and by *scope*. A
+ * scope is a list or a Yjs document (`sync-scopes.ts`). `peer.sync()` asks whether a list or a Yjs
  * document has an entry that is not delivered. A screen asks at each render, so the answer must not
  * take a walk through a week of offline work.
  */
@@ -233,10 +235,11 @@ export class Entries implements OwnWrites {
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
     for (const entry of this.ofKey(key)) {
-      // The *echo* is the dot under which the owners have a write that is still waiting here. After
-      // a reload, a cached copy may be the only record that names that dot. If the next record has
-      // a delete of the write, only the echo keeps the write from being shown again beside that
-      // delete.
+      // The owners may have a write whose acknowledgement has not come. Its entry notes that
+      // write's dot, the *echo*, from any record that shows it. Say that Ada reloads, and only her
+      // cached copy still shows her write. Then a record arrives in which Ben has deleted it.
+      // Without the echo, her device could not tell that his delete covers her write, and would
+      // show the write again.
       entry.recordEcho(confirmed)
       const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
       if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
@@ -266,8 +269,10 @@ export class Entries implements OwnWrites {
   }
 
   /**
-   * A delivered write is shown until it is too old. The exception is an entry whose acknowledgement
-   * has made no cached copy. It stands in for that copy, and so is shown at any age, as a copy is.
+   * A refused write is never shown, and a delivered write is shown until it is too old. The
+   * exception is a write of which the device has no cached copy, because the owners knew the write
+   * already and their answer did not say what the key holds. Its entry stands in for that copy, and
+   * so is shown at any age, as a cached copy is.
    */
   #isShown(entry: OutboxEntry): boolean {
     if (entry.stage !== 'delivered') return entry.stage !== 'refused'

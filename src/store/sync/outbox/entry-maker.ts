@@ -62,12 +62,14 @@ export class EntryMaker {
     entry.change = ownChangeOf(this.#dependencies.protocol.peerId, write)
     const others = this.#entries.of(entry.name)
     const { context } = write.seen
-    // The writer may also have seen an entry under its real dot. That is enough, except in two
-    // cases.
-    // 1. A feed showed the earlier write, its acknowledgement is still missing, and the user edits
-    //    it. An echo is seldom stored, so after a reload nothing would link that dot to the earlier
-    //    entry, and the user would see both values. So this entry names the earlier one as well.
-    // 2. The earlier entry has a backup dot that the owners have missed. This entry brings it.
+    // The writer may also have seen an earlier entry under its real dot. Having that dot in the
+    // context is usually enough. In two cases the new entry must still be linked to the earlier
+    // one:
+    // 1. A feed has shown Ada's "milk" before its acknowledgement, and she changes it to "tea". The
+    //    entry of "milk" knows its dot only as an echo, which is seldom stored. After a reload,
+    //    nothing would tell that "tea" covers that entry, and she would see both values.
+    // 2. The earlier entry was sent before it got a backup dot, so the owners have missed that dot.
+    //    The new entry inherits the dot, and brings it to them.
     const seenByRealDot = others.filter(
       other =>
         other.isEchoedIn(context) ||
@@ -84,6 +86,9 @@ export class EntryMaker {
         (isSeenWithoutDot(other) || seenByRealDot.includes(other))
     )
     for (const other of seenEntries) entry.inherit(other)
+    // `follows` gets the seen entries that still have no dot, latest first, and then the older
+    // request ids that the writer or those entries have listed. Only the older ids are cut to the
+    // limit.
     const undotted = seenEntries
       .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
       .reverse()

@@ -1,9 +1,14 @@
 /**
- * The state machine of an outbox entry: its stages, and the fields that it has at each. `README.md`
- * has the diagram.
+ * The state machine of an outbox entry: its stages, and the fields that it has at each. The
+ * *outbox* is a device's queue of its own writes, and an *entry* is one of those writes.
+ * `README.md` has the diagram.
  *
- * The states are classes and not literals, for the reason given in
- * `dynamo/core/containers/in-flight-map.ts`.
+ * Usually an entry is `waiting` until a peer acknowledges it, and is then `delivered`. From then on
+ * it has a `Receipt`. The device shows the write on top of the *confirmed state*, which is what the
+ * key's owners have answered, and keeps it for a while in case they lose it.
+ *
+ * A *row* is an entry's stored form (`entry-row.ts`). A *direct* write is one that is sent without
+ * waiting in the outbox, as a server's writes are.
  */
 import { emptyContext, type CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
@@ -97,8 +102,9 @@ export class Waiting {
   /** The owners' context when the write was last rebased. */
   lastRead: CausalContext = emptyContext
   /**
-   * True if the write was rejected, and only removes something that the owners have lost in a
-   * restore. Later edits of the key do not need it, and so are not refused with it.
+   * True if the write was rejected, and all that it does is to remove something that the owners
+   * have lost in a restore, as when Ben unticks a box whose tick is lost. Later edits of the key do
+   * not need this write, and so are not refused with it.
    */
   onlyRemovesLost = false
 
@@ -167,7 +173,10 @@ export class Receipt implements Dot, Version {
   clusterMs = 0
   /** For a receipt of an earlier run, this is long ago. */
   monotonicMs = Number.NEGATIVE_INFINITY
-  /** How often this peer had been away for long by then. */
+  /**
+   * The protocol's count of this peer's long absences at that time. If the count has risen since,
+   * the write may be old although little monotonic time has passed.
+   */
   absences = 0
 
   /**
@@ -184,10 +193,11 @@ export class Receipt implements Dot, Version {
   /** True from the acknowledgement of a repetition until a read shows what became of the write. */
   isUnreadRepetition = false
   /**
-   * True if the dot may be that of another attempt. A caller repeats an update under its request
-   * id, but the function now sees another value and returns other bytes. The owners answer with the
-   * first attempt's dot. An edit that superseded that dot would replace bytes that it never saw, so
-   * it supersedes this entry by its request id, which fits these bytes alone.
+   * True if the receipt's dot may belong to another attempt of the same update. Say that Ada
+   * repeats an update under its request id. Her function now sees another value, and returns other
+   * bytes. The owners keep the first attempt, and answer with its dot. If her next edit covered
+   * that dot, it would replace bytes that she has never seen. So the next edit supersedes this
+   * entry only by its stored request id, which ends in a checksum of this attempt's bytes.
    */
   mayBeOfOtherAttempt = false
   /**

@@ -1,7 +1,8 @@
 /**
- * An entry of the outbox: one put or delete with its final value, its causal context (`seen`), and
- * its delivery state (`entry-state.ts`). It is `waiting` until a peer acknowledges it, `held` while
- * only devices have it, and then `delivered`.
+ * An entry of the *outbox*, which is a device's queue of its own writes. An entry is one put or
+ * delete with its final value, its causal context (`seen`), and its delivery state
+ * (`entry-state.ts`). It is `waiting` until a peer acknowledges it, `held` while only devices have
+ * it, and then `delivered`.
  *
  * A write gets its *dot*, its event in the vector clock, only with the coordinator's
  * acknowledgement, the *receipt*. Until then no vector clock can cover it. So a later write
@@ -215,10 +216,14 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * Call when this new entry takes the place of entries that were never sent. It continues a series
-   * only once, and only one of this run.
+   * Call when this new entry takes the place of entries that were never sent. It gives the entry
+   * its `series`: markers by which the owners can recognise the replaced edits, should an old copy
+   * of the device's folder ever send one of them. A marker is a series id with a sequence number,
+   * and stands for all edits of that series up to that number.
    *
-   * Suppose that a user copies the device's folder, and edits the key in both copies. If both
+   * The entry continues the series of the last replaced entry only if that entry was made in this
+   * run, and no other entry has continued it (`isEndOfSeries`). Otherwise it begins a new series.
+   * Suppose that Ada copies the device's folder, and edits the key in both copies. If both
    * continued the stored series, the owners would take the second write for one that they know, and
    * it would be lost.
    */
@@ -259,13 +264,16 @@ export class OutboxEntry implements Write {
     )
     const context =
       reliable === undefined ? joined : afterPut(joined, reliable.dot, reliable.stamp, Infinity)
+    // The list is bounded. `beginningFirst` saves the marker with the creation time of an expiring
+    // value from being cut off.
     this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
   }
 
   /**
-   * Keeps naming the latest writes of other writers. Say that Ada sets a price, and Ben types
-   * twenty letters into the same entry. His last write still names hers, so that a restored server
-   * can tell that it brings her edit too.
+   * Copies from `earlier` the request id of each other writer's latest write. The list of
+   * superseded writes is bounded, so a user's own edits would soon push those ids out. Say that Ada
+   * sets a price, and Ben types twenty letters into the same item. His last write still names hers,
+   * so that a restored server can tell that his value contains her edit too.
    */
   nameOthersSeenBy(earlier: OutboxEntry): void {
     const all = [this, earlier].flatMap(({ seen }) => writesOfOthers(seen, this.request))
@@ -336,10 +344,13 @@ export class OutboxEntry implements Write {
 
   /** True if the record has this write, or one that superseded it. */
   isIn(record: StoredRecord): boolean {
-    // A context has space for only so many writers. Say that a server writes a key, a hundred
-    // others overwrite it, and the server reads it again. The context has forgotten the server by
-    // then, and its old value would show as a sibling. So such an old write counts as superseded.
+    // A context has space for only so many actors, and drops the oldest. Say that a server writes a
+    // key, a hundred others overwrite it, and the server reads it again. The record's context no
+    // longer covers the server's dot, so its old value would show as a sibling. A write that is
+    // older than what the context remembers therefore counts as superseded.
     if (this.receipt !== undefined && isTooOldFor(record.context, this.receipt.stamp)) return true
+    // The record has the write if it covers its dot, or lists its request id. After a restore, the
+    // record may instead have a *watermark* for the lost dots that its writers had seen.
     const dot = this.receipt ?? this.echo
     return (
       (dot !== undefined && covers(record.context, dot)) ||
@@ -386,9 +397,9 @@ export class OutboxEntry implements Write {
   ): StoredRecord<Value | Uint8Array> {
     const { request, value, expiresAtMs, seen, receipt } = this
     const readBack = receipt?.readBack
-    // If the owners knew the write already, the key is read to learn what it has now. An empty
-    // `readBack` says that nobody could make that read. The write is then shown only where the key
-    // would otherwise look absent.
+    // `readBack` is the key's record as it was read after the owners had answered that they knew
+    // the write already. It is shown in place of the write. While that read is missing, `readBack`
+    // is empty, and the write is not shown, unless the key would then look absent.
     if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0)
       return mergeRecords(record, readBack)
     if (receipt !== undefined && !receipt.mayBeOfOtherAttempt)

@@ -1,6 +1,8 @@
 /**
  * Error handling for a write that the owners or the disk do not take (`recovery.md`, "Refusals").
- * Its outbox entry ends in one of three ways:
+ * The write is an *entry* in the *outbox*, the device's queue of unsent writes, and the entry's
+ * *row* is its stored form. The sender (`sender.ts`) reports a failure here, and the entry then
+ * goes one of three ways:
  *
  * - *Postponed*: it waits for another attempt.
  * - *Refused*: it stays on the disk, unsent and hidden, until the app retries or discards it.
@@ -57,8 +59,9 @@ export class FailedWrites {
    */
   postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
     if (!this.#entries.contains(entry) || entry.stage !== 'waiting') return
-    // A rejection is postponed only while the server may still judge by the user's earlier role.
-    // That is decided within seconds, so the callers go on waiting to hear the result.
+    // The sender postpones a write that validation has rejected only just after the user's role has
+    // changed, when the server may still judge by the earlier role. That is decided within seconds,
+    // so the callers go on waiting to hear the result.
     if (outcome?.status === 'rejected') return
     // A missed quorum and an overload say nothing about the write itself.
     const isOwnersAnswer =
@@ -112,6 +115,8 @@ export class FailedWrites {
   refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
     const { state } = entry
     if (!this.#entries.contains(entry) || state.stage !== 'waiting') return
+    // A write that only removes something which a restore has lost takes no later edits with it,
+    // because those do not need it (`Waiting.onlyRemovesLost`).
     const later = state.onlyRemovesLost && state.isAccepted ? [] : this.#entries.builtOn(entry)
     for (const each of later) {
       each.mayBeStoredElsewhere ||= entry.mayBeStoredElsewhere
@@ -234,14 +239,15 @@ export class FailedWrites {
 
   /**
    * Call when neither the disk nor the network has taken an entry, as when the user edits offline
-   * on a full disk. The entries that it was to replace still have their rows, and take their places
-   * again.
+   * on a full disk. Say that her "mi" was to replace the unsent "m". The row of "m" is still on the
+   * disk, so that entry takes its place in the outbox again, and only the call of "mi" fails.
    */
   storedNowhere(entry: OutboxEntry, { code, message }: StoreError): void {
     const restored = this.#steps.rows
       .takeReplaced(entry)
       .filter(earlier => this.#steps.rows.isStored(earlier))
-    // The write may yet count: by an attempt, by its draft, or as part of a later edit.
+    // The failed write may still take effect: an attempt may have reached a peer, an early version
+    // of it (a *draft*, see `drafts.ts`) may be on the disk, or a later edit may contain it.
     const mayYetCount =
       entry.mayBeStoredElsewhere ||
       restored.some(({ stage }) => stage === 'draft') ||

@@ -111,7 +111,10 @@ export class OutboxRows {
     }
   }
 
-  /** Loads the deltas that a rebase needs (`change-row.ts`), and deletes those without an entry. */
+  /**
+   * Loads each entry's second row, if it has one. That row holds what the user has changed, for
+   * when the servers reject the whole value (`change-row.ts`). Rows without an entry are deleted.
+   */
   async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
     const { storage } = this.#dependencies
     const byRow = new Map(entries.map(entry => [toMapKey(changeRowKey(entry)), entry]))
@@ -202,8 +205,10 @@ export class OutboxRows {
       ...this.takeReplaced(earlier),
       ...(isOnDisk ? [earlier] : [])
     ]
-    // A caller retried a write directly while its entry was being sent. The retry was acknowledged
-    // first and replaced the entry, which now replaces the retry. It must not delete its own row.
+    // An entry can turn up among those that it replaces. Say that entry A is being sent, and the
+    // caller retries the same write past the outbox. That retry, B, is acknowledged first, and
+    // replaces A. Then A is acknowledged, and replaces B, with all that B had replaced. A must not
+    // delete its own row.
     const others = all.filter(entry => entry !== later)
     this.#clearDirty(earlier)
     if (others.length > 0) this.#replaced.set(later.number, others)

@@ -1,6 +1,11 @@
 /**
- * What the outbox (`outbox.ts`) offers to the parts that each handle one phase of a write, such as
- * its acknowledgement or its failure. No part takes all of it: each picks its own `Steps`.
+ * What the *outbox* (`outbox.ts`), a device's queue of its own writes, offers to its helper
+ * classes. Each of those handles one phase of a write, such as its acknowledgement or its failure,
+ * and picks the members that it needs as its own type `Steps`.
+ *
+ * An *entry* is one write in the outbox, and its *row* is its stored form. A *dependent* write,
+ * such as an app's action, waits for all work before it, and the *journal* logs those writes once
+ * they are acknowledged.
  */
 import type { Journal } from '../../extension/policy.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
@@ -17,7 +22,7 @@ import type { DeduplicationTable } from './taken-calls.ts'
 import type { DependentWrites } from './dependent-writes.ts'
 
 export interface OutboxSteps {
-  /** See `Outbox.isDevice`. */
+  /** True for a peer that takes its user's writes while it reaches nobody. */
   readonly isDevice: boolean
   readonly entries: Entries
   readonly maker: EntryMaker
@@ -31,7 +36,7 @@ export interface OutboxSteps {
   /** The deduplication table for calls that a tab repeats. */
   readonly deduplication: DeduplicationTable
   readonly invariants: Invariants
-  /** See `Outbox.isEnding`. */
+  /** True once the peer has begun to stop, so that nobody may hear of a failure any more. */
   isEnding(): boolean
   /** Why the outbox takes no more writes; `undefined` while it runs. */
   stopReason(): StoreError | undefined

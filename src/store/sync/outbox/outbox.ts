@@ -88,11 +88,17 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly offlineKeys: OfflineKeys
   readonly maker: EntryMaker
   readonly drafts: Drafts
+  /** Answers a call that repeats a write which the outbox has already. */
   readonly retried: RetriedWrites
+  /** Moves an entry on when the owners have acknowledged it. */
   readonly acknowledgements: Acknowledgements
+  /** Postpones, refuses or withdraws an entry whose attempt has failed. */
   readonly failed: FailedWrites
+  /** Detects delivered writes that the owners have lost, and sends them again. */
   readonly delivered: DeliveredWrites
+  /** After a rejection by the app's model, applies the user's change alone to the owners' value. */
   readonly rebasing: Rebasing
+  /** Checks all retained writes after the servers were restored from a backup. */
   readonly restores: RestoreCheck
   /** The deduplication table for calls that a tab repeats. */
   readonly deduplication: DeduplicationTable
@@ -207,6 +213,9 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of [...this.entries.at.refused.entries.values()])
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
+      // A delivered write of which the device has no cached copy has its key read. One that a
+      // restore of the servers might need is kept. Any other goes once it is so old that a delete
+      // of it may have been reaped (`retention.ts`).
       if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
       else if (isRetainedForRestore(this.#dependencies, entry)) continue
       else if (mayHaveBeenReaped(this.#dependencies, entry)) this.#remove(entry)
@@ -263,14 +272,16 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   takes(key: Uint8Array, { named, sloppy, w, until }: CheckedRequestOptions): boolean {
     const { protocol, connectivity } = this.#dependencies
-    // A departure hands over the replica and not the outbox, so a write in it would stay behind.
+    // A peer that leaves the ring hands its replica to the others, but not its outbox. A write that
+    // entered the outbox now would stay behind.
     if (!sloppy || protocol.isLeaving) return false
     if (until === 'saved here' && this.maker.isDependent(toMapKey(key))) return true
     if (!this.isDevice) return false
     // `named` lists the options that the caller has set. A caller who sets `w` wants that quorum,
     // so the write goes directly, unless it is a client's `w: 1`.
     if (named.includes('w')) return w === 1 && protocol.isClient
-    // The replica of a peer that is the whole cluster is all the disk that a write needs.
+    // A peer that is the whole cluster writes straight to its own replica, which never has to wait
+    // for the network. Only if the key still has waiting entries does the write queue behind them.
     const isWholeCluster = !protocol.isClient && protocol.isOnlyOwner && connectivity.isReaching
     return !isWholeCluster || this.entries.ofKey(key).some(({ stage }) => stage === 'waiting')
   }
@@ -405,10 +416,13 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
     for (const record of entry.callRecords) record.isExecuted = true
+    // A client's write goes on listing the latest writes of other users that its value contains,
+    // which a server needs after a restore.
     if (this.#dependencies.protocol.isClient) {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
     }
+    // A *series* is a marker by which the owners recognise the replaced edits (`entry.ts`).
     entry.continueSeries(replaced)
     state.isEndOfSeries = true
     this.entries.move(entry, state)
@@ -477,10 +491,13 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * Returns true for a delivered write that may have been deleted and reaped since, unless it is on
-   * the screen. A device that is offline for days may show a write whose cached copy was evicted.
-   * That write stays until the owners answer for its key. Otherwise the user would delete the item
-   * on the screen, and be told that it does not exist.
+   * Returns true for a delivered write that is so old that somebody may have deleted it, and the
+   * tombstone may have been reaped. Showing it could bring a deleted value back.
+   *
+   * The exception is a write that is on the screen although the cache has evicted its copy. Say
+   * that Ada stays offline for days with such an item in view. If the write were hidden, she would
+   * delete the item on her screen, and be told that it does not exist. So it stays until the owners
+   * answer for its key.
    */
   #isTooOldToShow(entry: OutboxEntry): boolean {
     const { state } = entry

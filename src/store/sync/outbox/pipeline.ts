@@ -2,10 +2,10 @@
  * Request pipelining for the outbox, so that a backlog of writes keeps its order without a round
  * trip for each write. `sender.ts` asks this class whether an entry may be sent early.
  *
- * Say that Ada, offline, awaits 100 writes one after the other. They must arrive in that order, so
- * each gets a higher *rank* than the one before (`send-order.ts`). A rank is a sequence number that
- * several entries may share. Without a pipeline, each rank waits for the acknowledgements of the
- * rank before it, which makes 100 round trips.
+ * Say that Ada, offline, awaits 100 writes one after the other, to two lists in turn. They must
+ * arrive in that order, so each gets a higher *rank* than the one before (`send-order.ts`). A rank
+ * is a sequence number that several entries may share. Without a pipeline, each rank waits for the
+ * acknowledgements of the rank before it, which makes 100 round trips.
  *
  * With the pipeline, the writes leave without waiting, and all go to one coordinator. Each write
  * that is under way, a *flight*, names the flights that must be acknowledged before it, and the
@@ -74,6 +74,9 @@ export class Pipeline {
     const via = first?.via ?? this.#bestCoordinator(coordinators)
     if (via === undefined || !coordinators.includes(via)) return undefined
     const isAheadOfRank = rank > this.#order.firstRank
+    // An entry that is sent ahead of its rank names the flights of lower ranks, except those that
+    // it waits for indirectly (`followedFrom`). It is not taken if they are too many for one
+    // message, or if there is none to wait behind.
     const after = isAheadOfRank
       ? [...this.#flights].filter(each => each.entry.rank < rank && each.followedFrom >= rank)
       : []

@@ -1,12 +1,17 @@
 /**
  * Rebases a write that the app's model has rejected onto the owners' value, and retries it. The
- * server validates everything in the value that is new to it. That may be more than the user's own
- * change: edits of others that a restore has lost, or fields that a `put` has only *restated*,
- * which means written again with the same content (`recovery.md`, "Rebasing").
+ * sender of the outbox (`sender.ts`) calls `afterRejection`, on the user's device.
  *
- * Only values of data types (CRDTs) can be rebased. A *store* is such a value, decoded
- * (`../../crdt/dot-store.ts`). `written` is the store of the rejected write, and `theirs` is the
- * owners' store. The write's *own change* is the delta that its user made (`own-changes.ts`).
+ * A write of a data type (a CRDT) carries the whole value, and the server validates everything in
+ * it that is new to the server. Say that Ada sets the price of a job, and Ben then ticks it as
+ * done. The server is restored from a backup that lacks both edits. Ben's write now brings a new
+ * price too, and is rejected, because he may not set prices. A *rebase* applies only his *own
+ * change*, the tick (`own-changes.ts`), to the server's value. It also helps if a `put` has only
+ * *restated* fields, which means written them again with the same content (`recovery.md`,
+ * "Rebasing").
+ *
+ * A *store* is a value of a data type, decoded (`../../crdt/dot-store.ts`). `written` is the store
+ * of the rejected write, and `theirs` is the owners' store.
  *
  * An `entry` is a write in the outbox. A change's `leaves` are the elements and keys that it has
  * touched, by path. A write has a `formerDot` if the owners had stored it, and have lost it since.
@@ -79,7 +84,15 @@ export class Rebasing {
     this.#delivered = delivered
   }
 
-  /** `record` is a fresh read of the owners, and lacks the rejected write. */
+  /**
+   * Decides what follows a rejection. `record` is a fresh read of the owners, and lacks the
+   * rejected write. The first of these that applies is done:
+   *
+   * 1. Earlier writes of this device that the owners have lost are sent again first.
+   * 2. The write is rebased, and sent in its new form.
+   * 3. It is sent unchanged, if the lost edits that it builds on may have come back meanwhile.
+   * 4. The rejection stands.
+   */
   async afterRejection(entry: OutboxEntry, record: WholeRecord): Promise<AfterRejection> {
     const { state } = entry
     if (state.stage !== 'waiting' || state.rebases >= rebasesMax) return 'rejected'
@@ -128,11 +141,14 @@ export class Rebasing {
     // sending only if its effect differs from that of the rejected write.
     const effectOf = (store: DotStore, expiryMs: number): string =>
       `${expiryMs} ${textOfStore(mergeWithOriginals([theirs ?? store, store]))}`
+    // `removals` is the part of the change that removes edits which the owners have lost. It cannot
+    // be applied until those edits are back (`#splitOffRemovals`).
     const removals = buildsOnLost(entry, record) ? unseenRemovals(change, theirs) : new Map()
     const wasStored = entry.formerDot !== undefined
     const mustKeepOwnDots = wasStored || this.#containsUnsent(entry, rebase, theirs)
     // The first try keeps the fields that the write has only restated, and the second leaves them
-    // out.
+    // out. There is no second try if the owners once had this write, or if it contains an edit that
+    // the user may still retry (`#containsUnsent`).
     for (const keepsRestated of mustKeepOwnDots ? [true] : [true, false]) {
       const store = rebasedStore({ ...rebase, keepsRestated }, theirs)
       if (store === undefined) break
@@ -175,8 +191,9 @@ export class Rebasing {
   async #rewrite(entry: OutboxEntry, record: WholeRecord, rebased: Rebased): Promise<void> {
     const { entries, rows } = this.#steps
     const { formerDot } = entry
-    // A write that others may have in full gets a new request id. A later write that names an id
-    // claims to have all of that write.
+    // If the original write may be stored elsewhere, the rebased one gets a new request id. A later
+    // write that lists an id as superseded claims to contain all of that write. So one id must not
+    // stand for both the whole value and the smaller, rebased one.
     const request = entry.mayBeStoredElsewhere
       ? requestOf(entry.request, rebased.value)
       : entry.request
@@ -207,6 +224,7 @@ export class Rebasing {
     rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry.key])
     rest.mayBeStoredElsewhere = true
     if (formerDot !== undefined) rest.nameFormerDot(formerDot)
+    // The entry's own change keeps those paths, but no longer removes any dot there.
     const withoutTheirDots = [...removals.keys()].map(path => [path, []] as const)
     entry.change = { ...change, leaves: new Map([...change.leaves, ...withoutTheirDots]) }
     const state = new Waiting(true)

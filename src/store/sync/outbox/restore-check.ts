@@ -2,10 +2,17 @@
  * A device's recovery after the servers were restored from a backup, which lacks the latest writes.
  * The device *retains* its acknowledged writes for that case (`retention.ts`). It reads the key of
  * each, whether or not a screen shows it, and resends what the owners lack. Then it resubmits the
- * lost actions from its journal (`journal.ts`). `recovery.md` has the steps, under "After a restore".
+ * lost actions from its journal (`journal.ts`). `recovery.md` has the steps, under "After a
+ * restore".
  *
- * A *dependent* write is one that waits for all work before it (`dependent-writes.ts`). Those are
- * paused during the check, because they may need the lost writes.
+ * A server reports a restore in its hello, with the time of the restore (`atMs`) and of the backup
+ * (`backupAtMs`). A device may also find that its cluster was *rebuilt*. That counts as a restore
+ * whose times are unknown, and so 0.
+ *
+ * A *dependent* write, such as an action, is one that waits for all work before it
+ * (`dependent-writes.ts`). Those are paused during the check, because they may need the lost
+ * writes. To *rebase* a rejected write is to apply its user's change alone to the owners' value
+ * (`rebasing.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -233,9 +240,10 @@ export class RestoreCheck {
     const { protocol, random, clock } = this.#dependencies
     const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
-      // The restore may have lost the server's answer to an action, which a watch here still shows
-      // for some seconds. If the action were put back now, the page would take the old answer for
-      // the new one, and remove the action. So this read counts as failed, and is repeated.
+      // The journal reads the key of each action's answer. If the restore has lost an answer, a
+      // watch on this device still shows it for some seconds. If the action were resubmitted now,
+      // the page would take that old answer for the new one, and remove the action. So the read
+      // counts as failed, and is repeated until the local view has dropped the old answer too.
       const known = record?.siblings.length === 0 ? await this.#outbox.view?.find(key) : undefined
       if (known !== undefined && known.confirmed.siblings.length > 0) return undefined
       return record && entries.onTop(key, record)

@@ -46,7 +46,10 @@ export class RetriedWrites {
 
   // A tab repeats a call.
 
-  /** True if this batch was executed before. It awaits a commit in flight, which may fail. */
+  /**
+   * True if this batch was executed before. If the batch's commit is still in flight, this waits
+   * for it, because a batch whose commit fails counts as not executed.
+   */
   async hasBatch(call: TabCall): Promise<boolean> {
     await this.#steps.deduplication.load()
     if (this.#steps.deduplication.own(call)?.row !== 'stored') await this.#steps.rows.flushed()
@@ -61,7 +64,9 @@ export class RetriedWrites {
   ): Promise<PutOutcome> {
     const entry = this.#entryFor(key, request)
     if (entry !== undefined) return this.#answerRetry(entry, request, options)
-    // Nobody knows any more who has acknowledged the write, so the answer promises the least.
+    // The entry has left the outbox, so it is no longer known who has acknowledged the write. The
+    // call gets the weakest answer, "stored on this device". `gone` is a dummy entry to build that
+    // answer from, and never enters the outbox.
     const write = { key, seen: nothingSeen, value: undefined, request, isUpdate: false }
     const gone = this.#steps.maker.entryOf({ ...write, expiresAtMs: 0 })
     return Promise.resolve(this.#steps.storedHere({ entry: gone, request, options }))
@@ -130,9 +135,10 @@ export class RetriedWrites {
   }
 
   /**
-   * Call when a read has shown what became of a retried write. The whole record is shown from now
-   * on. A part of it would hide values that other writes have replaced, without showing those
-   * writes.
+   * Call when a read has shown what became of a retried write. From now on the local view shows
+   * that whole record in place of the write. Showing only the write with the record's context would
+   * be wrong: the context would hide the values that other writes have replaced, and those other
+   * writes would be missing.
    */
   readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
     const entry = this.#steps.entries

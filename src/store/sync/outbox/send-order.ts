@@ -9,8 +9,9 @@
  * have awaited that call. So the invoice's lines share a rank, and the write that completes it has
  * the next.
  *
- * An *entry* is a write in the outbox. The *pipeline* is the writes that are on their way to a
- * server.
+ * An *entry* is a write in the *outbox*, the device's queue of unsent writes. The sender
+ * (`sender.ts`) asks this class which ranks are due. To save round trips, it may also send a higher
+ * rank early, through the *pipeline*, where a server keeps the order (`pipeline.ts`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
@@ -61,8 +62,9 @@ class Ranks {
 export class SendOrder {
   #lastRank = 1
   /**
-   * The lists for which a call of the last rank has resolved. Two are enough, because any further
-   * write then gets a new rank.
+   * The lists that have a write of the last rank whose call has resolved without an
+   * acknowledgement. At most two are kept: any further write is to a list other than one of the
+   * two, and so gets a new rank anyway.
    */
   #resolvedLists: readonly string[] = []
   /** The waiting entries that block higher ranks, by their list. */

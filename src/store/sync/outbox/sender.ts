@@ -290,8 +290,10 @@ export class Sender {
     // The entry's rank is not due, but the pipeline may take it. `#beginAttempt` finds that out.
     if (rank > this.#order.firstRank) return false
     if (!entries.awaitsPuts(entry)) return false
-    // This delete of a batch is due before the batch's puts are acknowledged, so the owners of
-    // those puts keep failing. Like the puts, this key then blocks no other.
+    // The entry is a delete of a batch, which must wait for the batch's puts. Its rank is due
+    // although they are not acknowledged. That happens when the puts have failed for so long that
+    // they no longer hold higher ranks back (`send-order.ts`). This key is then taken out of the
+    // order too, or it would block all later writes in their place.
     for (const each of entries.of(name)) this.#order.delete(each)
     this.#backOff(name)
     return true
@@ -435,7 +437,8 @@ export class Sender {
     const wasSent = entry.mayBeStoredElsewhere
     if (!this.#isGranted('write', entry)) {
       const result = await this.#refuse(entry, 'forbidden', undefined)
-      // This may take no request, so a week of refused work would otherwise be one long step.
+      // This refusal may need no network. Without a pause, a week of refused writes would be
+      // handled in one task, and block the event loop.
       await pause(this.#dependencies.clock, 0)
       return result
     }
@@ -605,7 +608,9 @@ export class Sender {
     metrics.count('put.started')
     const outcome = calls.run(subject, (call, failed, timeoutMs) => {
       const w = protocol.writeQuorum(key, asked.w)
-      // The put carries the write's age and series only once the write is accepted.
+      // Once a write is accepted, it may arrive days late. So its put says when it was made, which
+      // 'last-write-wins' needs. It also has the *series*, by which the owners recognise the
+      // offline edits that this write has replaced (`entry.ts`).
       const madeAtMs = state.isAccepted ? entry.madeAtMs : 0
       const series = state.isAccepted ? entry.seriesToSend : none
       const put = {
@@ -633,9 +638,11 @@ export class Sender {
   }
 
   /**
-   * Finds out whether an acknowledged entry is safe. The entry is sent again only if the owners
-   * lack it. If its write was superseded long ago, an owner could take it for a new write, and the
-   * user would see the old value come back.
+   * Finds out whether an acknowledged entry is safe. For a `held` entry, it first asks the servers
+   * whether the write has reached them. Then it reads the key, and the entry is sent again only if
+   * the owners lack it. Sending it without that read would be unsafe. If the write was superseded
+   * long ago, an owner could take it for a new write, and the user would see the old value come
+   * back.
    */
   async #verify(entry: OutboxEntry, receipt: Receipt): Promise<AttemptResult> {
     const { key, name, stage } = entry

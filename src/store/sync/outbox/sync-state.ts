@@ -11,6 +11,12 @@
  * - *Followers* are the other tabs. They get the states of all scopes, which takes a *walk* through
  *   the whole outbox.
  * - *Listeners* only hear that the outbox has changed.
+ *
+ * The *outbox* is the device's queue of its own writes. An entry there is `waiting` until a peer
+ * acknowledges it, `held` while only other devices have it, or `refused`. A *clear* is a call that
+ * deletes all items of some lists. In a `Scope` and a `SavingWrite`, `name` is a key or a list's
+ * prefix as a string. The code that executes calls reports them here with `began`, `ended` and
+ * `failed`.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
@@ -34,8 +40,9 @@ import type { Outbox } from './outbox.ts'
 import { scopesOf, scopesOfClear, wholePeer, type SyncUpdate } from './sync-scopes.ts'
 
 /**
- * How often subscribed states are computed while anything happens in the peer. Too many events bear
- * on them to follow each. An idle peer computes nothing.
+ * How often the subscribed states are computed while anything happens in the peer. They are polled,
+ * because too many kinds of events can change them to follow each one. An idle peer computes
+ * nothing.
  */
 const checkEveryMs = 250
 /**
@@ -89,8 +96,8 @@ export class SyncStates {
   /** The keys of the calls under way. */
   readonly #saving = new InFlightMap<number, Uint8Array>()
   /**
-   * For each clear under way, what the keys of its lists begin with, and the scopes that are
-   * saving.
+   * The clears under way. Each maps the key prefixes of its lists to the names of the scopes that
+   * are `'saving'` because of it.
    */
   readonly #clears = new Map<readonly string[], readonly string[]>()
   /**
@@ -384,7 +391,11 @@ export class SyncStates {
     return states
   }
 
-  /** The state of one scope is that of its first reason. Without one, the replica decides. */
+  /**
+   * The state of one scope is that of its first reason. Without a reason, the outbox is done with
+   * the scope. This peer's replica may still have copies that no server has, which `whereCopiesAre`
+   * checks. The keys of presence rooms never count.
+   */
   #state(scope: Scope, saving = this.#savingWrites()): SyncState {
     const [first] = this.#reasons(scope, saving)
     return first?.state ?? whereCopiesAre(this.#peer.run, name => isIn(scope, name))

@@ -10,6 +10,9 @@
  * the next leader knows of the call exactly if it has the write. `../../peer/tabs/README.md` says
  * why one number for each tab, or for each key, would not do.
  *
+ * A record's *row* is its stored form. It usually shares a commit with an *entry*, which is a write
+ * in the outbox, the device's queue of unsent writes (`outbox-rows.ts` calls `write` for that).
+ *
  * A tab's call is *open* until the tab has its answer, and each call names the tab's lowest open
  * number, `firstOpen`. A *draft* is a provisional write that is stored while its final form waits
  * for a read (`drafts.ts`).
@@ -180,10 +183,10 @@ export class DeduplicationTable {
     try {
       await this.#storage.write([...operations, ...forgotten.map(deletion), ...current.map(rowOf)])
     } catch (error) {
-      // Only the deletions are tried again, and not the `current` records. If such a record were
-      // stored without its write, it would suppress the call's repetition. And a record that
-      // belongs to no entry would join each later commit, so that on a full disk even a delete
-      // could fail.
+      // Only the deletions are tried again, and not the `current` records, for two reasons. If a
+      // record were stored without its write, it would suppress the repetition of a call whose
+      // write is lost. And a record that stayed dirty would join every later commit. On a full
+      // disk, that could make a commit fail which only deletes rows, and would have freed space.
       for (const record of forgotten) this.#dirty.add(record)
       throw error
     }

@@ -1,9 +1,11 @@
 /**
- * A congestion window for the outbox. It limits the bytes in flight to about what the link delivers
- * in a second.
+ * A congestion window for the *outbox*, the device's queue of unsent writes. It limits the bytes in
+ * flight to about what the link delivers in a second. The sender (`sender.ts`) starts a large write
+ * only while `hasCapacity` is true.
  *
- * More would only wait in front of a slow link. There they would time out, and be sent again while
- * the first copies are still waiting.
+ * Say that Ada comes online on a slow link, with many large writes. If all were sent at once, most
+ * would wait in the connection's buffer until they timed out. They would then be sent again, behind
+ * their own first copies.
  */
 import { outboxBytesInFlightMax } from '../../../dynamo/core/limits.ts'
 

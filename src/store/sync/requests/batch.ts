@@ -10,6 +10,10 @@
  *
  * The tab answers with complete writes, request ids included. If the leading tab goes away, the
  * calling tab gives the same writes to the next leader, so the batch counts once.
+ *
+ * A *move* of an entry to another list is a batch too: a put at the new place, and a delete at the
+ * old one. The delete may come with a *forwarding address*, a further write that says where the
+ * entry has gone.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -116,7 +120,9 @@ export class Batches {
     if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     if (!outbox.takesBatch) return this.#writeDirectly(writes, request)
-    // The new values contain the unsent edits. If one of those has failed, they must not be saved.
+    // The caller has computed its values from the local view, so they contain this device's
+    // earlier, unsent edits. If one of those has failed meanwhile, the batch would save it after
+    // all, although the user was told that it had failed.
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
 
@@ -194,6 +200,7 @@ export class Batches {
           (each): BatchKey | undefined =>
             each?.addressKey && { key: each.addressKey, waitPolicy: 'never' }
         )
+        // `readings` has those of the page's keys, followed by those of their addresses.
         const readings = await allEnded(
           [...page, ...addresses].map(async each => each && read(each))
         )

@@ -1,9 +1,11 @@
 /**
  * Chooses the base value of a read-modify-write: the local view, or a fresh read of the owners.
  *
- * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network
- * is lost by a reload. So a device edits its view at once if that is current, or if it knows that
- * it is offline. Otherwise it asks the owners, for as long as they can be expected to answer.
+ * `update.ts`, `write.ts` and `batch.ts` call `read` before they compute a write, in the tab that
+ * runs the peer. There is a trade-off. An edit of a stale copy undoes what others did meanwhile,
+ * and an edit that waits for the network is lost by a reload. So a device edits its view at once if
+ * that is current, or if it knows that it is offline. Otherwise it asks the owners, for as long as
+ * they can be expected to answer.
  *
  * A write holds the lock of its key. So while an edit waits for the owners, the later writes of
  * that key cannot reach the disk either. If such a later write is on the screen already, it
@@ -31,13 +33,15 @@ import { atMost } from '../../support/wait.ts'
 import type { Reading, Reads } from './reads.ts'
 
 /**
- * When an edit waits for the owners.
- * - `always`: also for a connection that is on its way.
- * - `drafted`: the same, for an edit that is made already, and is stored as a draft meanwhile.
- *   A key that the device does not know counts as absent, which a move's destination needs too.
- * - `if-known`: for such a connection only if the device knows a write of the key.
- * - `if-online`: never for such a connection.
- * - `never`: the edit is made already.
+ * When an edit waits for the owners' value. With a connection, every policy but `never` asks the
+ * owners. The policies differ in what they do while the device is still connecting:
+ * - `always`: the edit waits for the connection. It fails if the key stays unknown.
+ * - `drafted`: it waits too. The edit is on the screen already, and is stored as a draft
+ *   meanwhile. A key that the device does not know counts as absent, which is also what the
+ *   destination of a move needs.
+ * - `if-known`: it waits only if the device knows a write of the key.
+ * - `if-online`: it does not wait for the connection.
+ * - `never`: it asks no owner, because the calling tab has computed the value already.
  */
 export type WaitPolicy = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
 
@@ -65,7 +69,10 @@ export class EditBasis {
   readonly #endWaitByKey = new Map<string, () => void>()
   /** Each listener is called with a key when a write begins to hurry that key. */
   readonly #hurryListeners = new Set<(name: string) => void>()
-  /** The drafts of edits that are on the screen, each with the calls whose records it still lacks. */
+  /**
+   * The drafts of edits that are on the screen. Each maps to the calls that it stands for, and
+   * whose records are not stored with it yet (`#recordShownDrafts`).
+   */
   readonly #shownDrafts = new Map<OutboxEntry, readonly TabCall[]>()
   #isEnding = false
 
@@ -197,7 +204,8 @@ export class EditBasis {
       // The draft may carry the record of its call at once only if no earlier call still lacks one.
       // See `#recordShownDrafts`.
       const isInOrder = !isBehind || (earlier.length > 0 && unrecordedCalls.length === 0)
-      // The draft leaves alone the values that its tab has not seen, so it overwrites nothing.
+      // A call that `overwrites` its key makes the tab's earlier calls for that key needless. A
+      // draft does not, because it keeps the values that its tab has not seen.
       const ownCalls = call === undefined ? [] : [{ ...call, overwrites: false }]
       const seen = withUndotted(write.seen, containedRequests)
       draft = this.#storeDraft({ ...write, seen }, isInOrder ? ownCalls : [])
@@ -214,7 +222,7 @@ export class EditBasis {
         call?.isRepeated === true
           ? deduplication.load().then(() => this.#readView(key, request))
           : this.#readView(key, request)
-      // The real write meets the same fault, and reports it.
+      // An error is ignored here, because the real write meets it too, and reports it.
       localRead.then(store).catch(() => undefined)
     }
     return {
@@ -240,7 +248,11 @@ export class EditBasis {
     }
   }
 
-  /** The copy that a device has of a key, unless that is as good as the owners' answer. */
+  /**
+   * Returns the device's local copy of a key, as it is before the owners' answer replaces it.
+   * Returns `undefined` if the write does not go through the outbox, if the caller has named an
+   * `r`, or if the local view is as fresh as that answer would be.
+   */
   async staleCopy(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
     const isRead = this.#outbox.takes(key, request) && !this.#isFresh(key, request)
     if (!isRead || request.named.includes('r')) return undefined

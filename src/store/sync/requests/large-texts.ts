@@ -1,10 +1,15 @@
-/** Lazy decoding of the texts in a read's result. */
+/**
+ * Lazy decoding of the texts in a read's result. A result gives each value both as bytes and as
+ * text. For a large value, `text` and `texts` are getters, which decode the bytes at their first
+ * use.
+ */
 import type { GetResult, SiblingInfo } from '../../api/requests.ts'
 import { textOf } from '../../support/text.ts'
 
 /**
- * A larger value becomes text only when the text is asked for. Texts fill the heap, and bytes do
- * not: a write of 1 MiB that wakes 1,000 feeds at once would otherwise take 1 GiB of the heap.
+ * A larger value becomes text only when the text is asked for. Strings lie on the JavaScript heap,
+ * which is limited, and byte arrays lie outside it. So a write of 1 MiB that wakes 1,000 feeds at
+ * once would otherwise take 1 GiB of the heap.
  */
 const smallBytesMax = 4096
 

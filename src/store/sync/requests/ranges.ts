@@ -80,7 +80,9 @@ export class Ranges {
     // `next`.
     const markComplete = this.#view.pages.begin(range)
     const { protocol } = this.#dependencies
-    // A download may end while the range is read, and the first items would still have holes.
+    // `isPartlySynced` is true during a full replica's first download. It is taken before the scan,
+    // because the download may end meanwhile, and the items that were read before that would still
+    // have holes.
     const { isPartlySynced } = protocol
     const reading = await this.#scanUntilFull(range, asked)
     if (isPartlySynced || protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
@@ -129,8 +131,10 @@ export class Ranges {
       const local = { entries: localItems, isEnd: localNamesLeft.length <= limit }
       const ask = (count: number): Promise<RangeOutcome> =>
         this.#pageWithValues(range, { ...scan.remaining, limit: count }, withTimeLeft)
-      // After a reply that was cut short by its bytes, the page needs only its missing items and the
-      // extra one. A deleted item among those could hide the range's end, so it takes a full request.
+      // If no deleted item has been skipped so far, the page needs only its missing items and the
+      // extra one. That is less than `limit` after a reply that was cut short by its bytes. If such
+      // a short request meets a deleted item, its answer may not show whether the range goes on, so
+      // it is repeated with the full `limit`.
       const needed = scanned === scan.items.length ? range.limit + 1 - scanned : limit
       let answer = await ask(Math.min(needed, limit))
       if (needed < limit && this.#hasDeletedItem(range, answer, local)) answer = await ask(limit)

@@ -1,10 +1,16 @@
 /**
- * The entry point of gets, puts, updates and deletes at the running peer. It admits them,
- * serialises those of one key, and counts them until they end. Their input has been checked.
+ * The entry point of gets, puts, updates and deletes at the *running peer*, which is the peer in
+ * the leading tab, or in a process without tabs. It admits them, serialises those of one key, and
+ * counts them until they end. Their input has been checked.
  *
  * A write may hold its key's lock while it waits for the owners. A later write that must reach the
  * disk at once then *hurries* it: the earlier write stops waiting, and uses the local view
  * (`edit-basis.ts`). A call is *repeated* when its tab sends it again to a new leading tab.
+ *
+ * This file only wraps each call. `reads.ts`, `ranges.ts`, `write.ts`, `update.ts` and `batch.ts`
+ * do the work. `#sync` is told of each write, so that `peer.sync()` can say `'saving'`. A *draft*
+ * is an early version of a write, which is stored in the outbox but not sent
+ * (`../outbox/drafts.ts`).
  */
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'
 import { nothingSeen } from '../../../dynamo/core/versions/record.ts'
@@ -130,7 +136,9 @@ export class Requests {
       )
       this.#run.calls.began()
       isAdmitted = true
-      // The writes of a key enter the outbox in the order of their calls.
+      // A plain put reads nothing, and so usually needs no lock. It takes the lock if another call
+      // holds it, because the writes of a key must enter the outbox in the order of their calls. A
+      // repeated call takes it to check whether it was executed before.
       const needsLock =
         request.call?.isRepeated === true ||
         (this.#locks.isLocked(key) && this.#outbox.takes(key, request))
@@ -170,7 +178,8 @@ export class Requests {
         const { durable, context } = deleteResult(this.#run, key, seen, outcome)
         return { existed, durable: durable || !existed, context }
       }
-      // A forced delete removes what it reads, as an update does.
+      // A forced delete removes whatever it reads, so it is a read-modify-write and needs the lock.
+      // The other two cases are as in `put`.
       const needsLock =
         request.force || request.call?.isRepeated === true || this.#outbox.takes(key, request)
       return needsLock
@@ -195,10 +204,10 @@ export class Requests {
       }
       return runOnce({ ...lock, release })
     }
-    // The `waitPolicy` says whether the update waits for the owners' value before it is stored.
-    // With `'always'` the user sees nothing of it yet, and with `'drafted'` a draft of it is on the
-    // disk. Neither is urgent, so neither hurries the edit before it, which would lose the owners'
-    // answer.
+    // An update that hurries the edit before it makes that edit do without the owners' answer. That
+    // is worth it only if the update is on the screen and not on the disk. With the `waitPolicy`
+    // `'always'`, the user sees nothing of the update yet. With `'drafted'`, a draft of it is on
+    // the disk. So those two just queue for the lock.
     const withLock = (): Promise<PutResult> => {
       if (call.waitPolicy === 'always') return this.#locks.run(key, waitOf(request), update)
       if (call.waitPolicy !== 'drafted') return this.#withLock(key, request, update)
@@ -350,7 +359,8 @@ export class Requests {
 
   #admitWrite(request: CheckedRequestOptions, wouldWait = false): void {
     this.#admit(request, wouldWait)
-    // An earlier leader may have executed a tab's call before the storage was frozen.
+    // This throws if the peer takes no writes, as when its storage is frozen. For a repeated call
+    // the outcome is unknown, because an earlier leading tab may have executed it.
     mustBeWritable(this.#run, request.call?.isRepeated === true ? 'indeterminate' : 'none')
   }
 

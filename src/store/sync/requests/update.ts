@@ -13,6 +13,9 @@
  *
  * `CallerGone` is the error for a calling tab that has closed. A *hurried* edit does not wait for
  * the owners, and is made to the local view (`edit-basis.ts`).
+ *
+ * A device's *outbox* is its queue of unsent writes. `seen` is a write's causal context. A *shown*
+ * edit is one that the calling tab has put on its screen before it made the call.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -66,7 +69,10 @@ export interface UpdateRound {
   readonly plan: WritePlan
   /** True if the siblings are from a cached copy. */
   readonly isKept?: boolean
-  /** For a put: what the device had, before the owners answered with `siblings`. */
+  /**
+   * For a collection's put: the siblings of the device's local copy, as they were before the owners
+   * answered with `siblings`.
+   */
   readonly copy?: readonly SiblingInfo[]
   /** True at the source of a move that will leave a forwarding address. */
   readonly leavesAddress?: boolean
@@ -199,8 +205,9 @@ export class Updates {
     } finally {
       if (draft !== undefined) await this.#basis.endDraft(draft, request)
     }
-    // A further round would only tidy the siblings up. On a device it may be sent hours later. If
-    // another user has deleted the item meanwhile, it would come back although nobody edited it.
+    // If readers merge the siblings themselves, a further round would only tidy them up. On a
+    // device that write may be sent hours later. If Ben has deleted the item meanwhile, Ada's
+    // tidying would bring it back, although nobody has edited it.
     if (isMergedByReaders && this.#outbox.takes(key, request)) return written
     return this.#mergeSiblings(key, update, request, lock, written)
   }
@@ -356,8 +363,10 @@ export class Updates {
   }
 
   /**
-   * Handles a retried update that was already applied, perhaps as part of a later value. That value
-   * is rewritten unchanged to reach the quorum.
+   * Handles a retry of an update that the key's record already has. `current` is the sibling that
+   * contains the first attempt: that attempt itself, or a later value that was built on it. The
+   * first attempt may have missed its write quorum, so `current` is written again, unchanged.
+   * Returns `undefined` if the call is no retry.
    */
   #retryInRecord(
     key: Uint8Array,
@@ -380,8 +389,8 @@ export class Updates {
       )
     }
     const { current, dot } = earlier
-    // At a coordinator that lacks this write, it must supersede only what its original writer had
-    // seen.
+    // The coordinator may lack `current`, and then stores it as a new write. It must supersede only
+    // what its original writer had seen, and not what this read has found beside it.
     const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
     const retry = {
       ...request,

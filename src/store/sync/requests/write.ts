@@ -60,10 +60,12 @@ const plainPut: PutOrigin = {}
 
 /**
  * Returns true if a value that is past its time to live (*overdue*) must still be deleted. Such a
- * value reads as deleted, and mostly needs no delete. There are two exceptions. One is a forced
- * delete that has read only a cached copy. Another user may have renewed the value meanwhile, so
- * that it would come back. The other is an *erasure*, a delete that must leave no trace. The later
- * sweep of expired values would copy the value into the history.
+ * value reads as deleted, and mostly needs no delete. There are two exceptions:
+ *
+ * - A forced delete has read only a cached copy. Another user may have extended the value's life
+ *   meanwhile, so that it would come back.
+ * - The delete is an *erasure*, which must leave no trace. If the value were left to expire, the
+ *   server's sweep of expired values would copy it into the history of changes.
  */
 function deletesOverdue(
   { record, from }: Reading,
@@ -254,6 +256,8 @@ export class Writes {
     const { members } = this.#run.protocol
     const requestId = request.requestId && deleteRequest(record, request.requestId, members)
     const isRetry = requestId !== undefined && hasDelete(current, requestId)
+    // `existed` is the call's answer, and also decides whether a tombstone is written. A retry is
+    // true, because its first attempt has deleted something.
     const existed =
       isRetry || found.values.length > 0 || mayStillExist || deletesOverdue(current, request)
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
@@ -290,7 +294,8 @@ export class Writes {
     // `begin` sets these two when the call leaves the queue, and `onOutcome` reads them.
     let entry: OutboxEntry
     let quorum: number
-    // A direct write stays in the outbox too if only tabs acknowledge it, so it needs space there.
+    // If only tabs acknowledge a direct write, the outbox holds it until a server has it. While the
+    // outbox holds such writes, this one will probably need space there too.
     if (this.#outbox.entries.at.held.size > 0)
       this.#outbox.mustHaveCapacity(key.length + valueBytes)
     const begin: BeginCall = (call, failed, leftMs) => {
@@ -324,8 +329,9 @@ export class Writes {
       const { status, n, request } = outcome
       if (status !== 'ok' && !(mayAcceptBelowQuorum && lacksAbsentPeers(outcome)))
         return this.#failed(key, outcome, options)
-      // The outbox keeps an acknowledged write if the view needs it, or if its caller may retry it
-      // under its request id.
+      // The outbox remembers an acknowledged write for a while, so that the local view shows it
+      // even if a stale replica answers, and so that its caller can retry it under its request id.
+      // A server with the only replica needs that only for a watched key (`isLeftToReplica`).
       const belongsInOutbox = entry.hasCallersRequestId || !this.#view.isLeftToReplica(key)
       if (belongsInOutbox && this.#run.platform.inspection?.hides(request) !== true)
         this.#outbox.acknowledgements.apply(entry, outcome, false)

@@ -2,8 +2,10 @@
  * Prefetches one list that must be available offline. It is a watch of the whole list that no
  * screen reads, so it is fetched, checked and kept current as every live list is.
  *
- * A list is *ready* once the disk has all of it, and the device's ticket has the *grant* (the
- * permission) to read it. A list that does not fit on the disk is *given up*.
+ * `offline-lists.ts` has one `FetchedList` for each list that the app has named in `keepOffline`,
+ * and calls `review` after each change. A list is *ready* once the disk has all of it, and the
+ * device's ticket has the *grant* (the permission) to read it. A list that does not fit on the disk
+ * is *given up*.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'

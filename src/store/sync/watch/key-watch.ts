@@ -41,7 +41,10 @@ const staysCurrentMs = 2000
 /** One reader of the key. */
 export interface KeyReader {
   readonly changeFlag: ChangeFlag
-  /** The tab's latest barrier number. A patch returns it, to show that the tab has caught up. */
+  /**
+   * A number that the reading tab sets when it wants to know that its view has caught up. The next
+   * patch carries the number back, and so shows that it was made after that request.
+   */
   mark: number
   /** The latest state, unless the reader has it. */
   take(): KeyPatch | undefined
@@ -108,6 +111,8 @@ export class KeyWatch implements ViewWatch {
         const { isOffline } = peer.run.connectivity
         if (sent === undefined && !this.#maySendFirstPatch(isOffline)) return undefined
         const shown = this.#item?.shown ?? emptyRecord
+        // `isEditable` says that the tab may apply an edit to this value at once: the value is
+        // current, or the device is offline, so that no better one will come.
         const status = { isKnown, isEditable: from === 'owners' || isOffline, mark: reader.mark }
         const before = sent
         sent = { shown, status: JSON.stringify([from, status]) }
@@ -171,7 +176,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   replicaStored(): void {
-    // The lease reports this too.
+    // Nothing to do: a change of the replica also brings a notice under the lease.
   }
 
   get #item(): WatchedItem | undefined {
@@ -198,7 +203,8 @@ export class KeyWatch implements ViewWatch {
   async #load(): Promise<void> {
     const { peer, key } = this.#dependencies
     const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
-    // A full replica answers the first read itself, so a missing key is not first shown as 'kept'.
+    // On a full replica a key without a row is absent, and the first read will say so in a moment.
+    // That absence is not loaded here, or it would first be reported as only a local copy.
     const isLeftToRead = peer.run.protocol.isFullReplica && stored?.record.siblings.length === 0
     if (stored === undefined || isLeftToRead) this.#items.refresh(key)
     else this.#items.load(stored)
@@ -266,6 +272,7 @@ export class KeyWatch implements ViewWatch {
       .key(key, () => this.#item?.record, including(notifier))
       .finally(cancel)
     this.#isReading = false
+    // These two kinds of result do not come back through the local view, so they are applied here.
     if (found?.from === 'kept' || found?.status === 'too-large') {
       this.#items.load({ key, record: found.confirmed, learnedMs: 0 })
       this.#items.mergeWrites(key, found.confirmed)

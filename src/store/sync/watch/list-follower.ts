@@ -10,6 +10,11 @@
  * - A *reset* is a full listing: the feed sends the whole list again, in key order.
  * - A page is *unproven* if it is from this browser's own replica, which may have missed writes.
  *
+ * Of a page's fields, `check` is the owner's checksum of the list, and `isCurrent` says that the
+ * feed has caught up. `watched` holds the list's items in memory, and `peer.view.cache` holds them
+ * on the disk. A *mismatch* is an item for which this device knows something other than what the
+ * feed has sent (`mismatches.ts`).
+ *
  * The {@link Scope} says how much of the list is followed. A *session* is one feed from its start
  * to its end, and goes through each {@link FeedState}:
  *
@@ -185,9 +190,9 @@ export class ListFollower implements ListSource {
   }
 
   /**
-   * Notes that a read has brought this item. Returns true if the read fills a window, so that its
-   * record counts as if the feed had brought it. If a page of the feed has brought the item
-   * meanwhile, the page counts instead.
+   * Notes that a read has brought this item. Returns true if that read is filling a window. Its
+   * record then counts as if the feed had brought it, and so is no mismatch. If a page of the feed
+   * has brought the item meanwhile, the page counts instead.
    */
   isFilledBy(name: string): boolean {
     this.#activeFill?.fromRead.add(name)
@@ -278,7 +283,9 @@ export class ListFollower implements ListSource {
     for await (const page of feed) {
       const hasLostOwner =
         session.state !== 'opening' && (page.owner !== session.owner || !isFromOwner(page))
-      // Windows need no full listing, and no checksum covers them. A new session reads them again.
+      // If only windows are followed, the session ends at a reset, which would send the whole list.
+      // It also ends when the feed loses its owner, because no checksum could show whether the
+      // windows have missed a change. The next session reads the windows again.
       if (this.#scope === 'windows' && page.reset) this.#cursor = undefined
       if (this.#scope === 'windows' && (page.reset || hasLostOwner)) break
       // An unproven page may lack any item. So its items are added, but it removes none.
@@ -370,7 +377,8 @@ export class ListFollower implements ListSource {
   /** Updates the followed spans after a page. `isWhole` says that the whole list is here now. */
   #followSpans(page: FeedPage, isWhole: boolean): void {
     if (isWhole) this.watched.follow(this.#wholeList)
-    // While the feed was behind, a read may have cut the complete spans short. They are restored.
+    // The feed has just caught up. While it was behind, a read of a new item may have cut short the
+    // spans that count as complete. They are complete again now.
     else if (page.isCurrent && !this.isLive)
       for (const span of this.watched.followed) this.watched.follow(span)
     this.#followInterrupted(page)
@@ -385,8 +393,9 @@ export class ListFollower implements ListSource {
   }
 
   /**
-   * True if the list is here as it was at one moment, once this page is applied. The end of a reset
-   * is not enough: its first pages may be days old, and lack what was added since.
+   * True if, once this page is applied, the device has the whole list as it was at one moment. The
+   * end of a reset does not prove that by itself. A reset may be resumed days later, and its first
+   * pages then lack what was added since. So the page must also be current, or have a checksum.
    */
   #bringsWholeList({ isCurrent, check }: FeedPage, endsReset: boolean): boolean {
     return (

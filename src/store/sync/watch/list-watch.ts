@@ -72,9 +72,10 @@ export class ListWatch implements ViewWatch {
       wantsAll: () => this.#wantsAll(),
       missingSpan: () => this.#missingSpan('followed'),
       belongsInMemory: name => this.#belongsInMemory(name),
-      // An app may show an item both in the list and by itself, and the watch of the key may not
-      // copy from this list yet. It gets the record too. If it lagged, an edit that is made to its
-      // value would briefly take the newer write off the list.
+      // An app may show an item both in the list and by itself, and the watch of that key may not
+      // be copying from this list yet. So the key's watch gets the record too. If it lagged, the
+      // user could edit its older value, and the newer write would briefly vanish from the list. An
+      // *unproven* record is from a replica that may be stale, so it only adds writes.
       itemReceived: (key, record, isUnproven) => {
         for (const watch of peer.view.watchesOf(key)) {
           if (watch === this) continue

@@ -1,6 +1,12 @@
 /**
- * The lists that the application wants to have offline. Their names are on the disk, so each start
- * goes on with them. This file decides whether they fit, and tells the tabs how far they are.
+ * Manages the *offline lists*: those that the application has named in `keepOffline`, so that all
+ * their items are on the device when it has no network. Their names are on the disk, so each start
+ * goes on with them. This class runs in the tab that runs the peer.
+ *
+ * Each list has a `FetchedList`, which downloads it into the cache and keeps it current. A list is
+ * *ready* once the disk has all of it. If the lists do not fit, some are *given up*: they stay
+ * named, but are no longer fetched (`isFollowed` is false). `#review` decides that after each
+ * change, and tells the tabs how far the lists are.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -24,6 +30,7 @@ export class OfflineLists {
   readonly #lists = new Map<string, FetchedList>()
   readonly #listeners = new Set<(update: OfflineUpdate) => void>()
   readonly #mutex = new Mutex()
+  /** True once `#lists` includes the names that the present storage had on its disk. */
   #hasReadRow = false
   #lastUpdate: OfflineUpdate | undefined
   #cancelReview: (() => void) | undefined
@@ -134,7 +141,8 @@ export class OfflineLists {
     const lists = [...this.#lists.values()]
     const hasLost = lists.filter(list => list.review()).length > 0
     const bytes = this.#bytes()
-    // The storage may have been full of other copies.
+    // A list may have lost items because other cached copies had filled the storage. So those are
+    // evicted, until the storage has space for all that the offline lists may still take.
     const storage = run.storage.status()
     if (hasLost && storage.bytesMax !== undefined)
       cache.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))

@@ -2,11 +2,13 @@
  * Tells the outbox what a watch knows about the keys that this device has written. Each source of a
  * watched list has one such reporter (`list-follower.ts`, `replica-source.ts`).
  *
- * The outbox keeps some writes until it has seen what the owners hold for their keys. Normally a
- * change in the list brings that record. But say that Ada's write waits for it, and nobody edits
- * the list any more: no change would ever come. So while the source is live, this class goes
- * through the outbox's keys in the list once a minute. For each key that the source is up to date
- * on, it reports the source's record, or an empty record if the key is absent.
+ * The *outbox*, the device's queue of its own writes, keeps a write after its acknowledgement. It
+ * compares that write with the owners' record of the key, to notice if they have lost it, and to
+ * drop it once it is old. Normally a change in the list brings that record. But if nobody edits the
+ * list after Ada's write, no change comes, and her write would never be compared again. So while
+ * the source is live, this class goes through the outbox's keys in the list once a minute. For each
+ * key that the source is up to date on, it reports the source's record, or an empty record if the
+ * key is absent.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
