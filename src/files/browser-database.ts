@@ -21,8 +21,8 @@ type Connection = IDBPDatabase<Schema>
 type Transaction<Mode extends IDBTransactionMode> = IDBPTransaction<Schema, ['rows', 'blobs'], Mode>
 
 /**
- * The sign-out's marker. While this key is among the blobs, no tab can add a file. It lasts until
- * the database is deleted.
+ * A sign-out stores this key among the blobs. While it is there, no tab can add a file, so a
+ * download that ends late leaves nothing behind. It lasts until the database is deleted.
  */
 const clearedKey = 'cleared'
 
@@ -32,7 +32,10 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
   readonly #name: string
   readonly #onDeleted: () => void
   readonly #closed = new AbortController()
-  /** The transactions that cannot end without this tab. */
+  /**
+   * The write transactions that have not been committed yet. They would stay open while this tab is
+   * frozen, and block the other tabs, so `#freeze` aborts them.
+   */
   readonly #unfinished = new Set<{ abort(): void }>()
   #opening: Promise<Connection> | undefined
   #connection: Connection | undefined
@@ -131,7 +134,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
       this.close()
       await commit(rows.clear(), blobs.clear(), blobs.put(true, clearedKey))
     }).catch((error: unknown) => {
-      // A full disk takes no write, and the deletion needs none.
+      // Once the deletion has been requested, a failure to clear the rows is ignored. A full disk
+      // may refuse that write, and still deletes the database.
       if (deleted === undefined) throw error
     })
     await deleted

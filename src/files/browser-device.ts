@@ -110,9 +110,9 @@ function releaseAfter(message: TabMessage): void {
 }
 
 /**
- * Copies a blob into memory, because in a private window Chromium stores only the path of a file
- * that the user has chosen. A large file is not copied: it relies on the database, which copies the
- * bytes in any other window.
+ * Copies a blob into memory. In a private window, Chromium stores only the path of a file that the
+ * user has chosen, so the upload would fail if she deleted the original. A large file is not
+ * copied. In any other window the database copies its bytes anyway.
  */
 async function copyOf(blob: Blob): Promise<Blob> {
   return blob.size > copiedBytesMax ? blob : new Response(blob.stream()).blob()

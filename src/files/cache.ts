@@ -1,6 +1,6 @@
 /**
- * LRU eviction for a device's file cache. It evicts only files that the remote has, and the parts
- * of unfinished downloads.
+ * LRU eviction for a device's file cache. It evicts only files that the *remote* has, which is the
+ * server or relay that keeps them, and the parts of unfinished downloads.
  *
  * A *row* is the metadata of one file (`device.ts`). It is *sent* once the remote has the file, and
  * *kept* if the app has pinned the file with `keep`.
@@ -79,7 +79,8 @@ export class Cache {
     const isPart = (row: Row): boolean => row.kind === 'part'
     const isExpired = (row: Row): boolean => {
       if (isPart(row)) return nowMs - row.usedAt > partRetentionMs
-      // A delete, or a copy without bytes, is remembered only to be sent again after a restore.
+      // The row of a sent delete, or of a copy without bytes, stays for `recentMs`. That is only so
+      // that it can be sent again if the server is restored from a backup that lacks it.
       const isDeleteOrCopy = row.kind !== undefined
       return isDeleteOrCopy && row.isSent && nowMs - (row.sentAt ?? 0) > recentMs
     }

@@ -3,8 +3,9 @@
  * file is never in memory, and never blocks the main thread.
  *
  * The hash of a file is SHA-256 of the SHA-256 of each chunk. An encrypted chunk is AES-256-GCM
- * with its number as the nonce, which is safe because a key is used for one file. The hash in the
- * reference keeps chunks from being cut off.
+ * with its number as the nonce, which is safe because a key is used for one file. GCM does not
+ * detect that the last chunks are missing. The hash does, which is part of the *reference* that an
+ * app stores for the file.
  */
 import { concatBytes, fromHex, toHex } from '../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../dynamo/core/errors.ts'
@@ -86,7 +87,8 @@ async function cipher(
   const chunks = await mapChunks(blob, bytes, async (chunk, index) => {
     const iv = new DataView(new ArrayBuffer(12))
     iv.setUint32(8, index)
-    // A browser moves blobs to its disk when they are many.
+    // Each result becomes a `Blob`, because a browser can move blobs to its disk, and so need not
+    // hold the whole file in memory.
     return new Blob([await crypto.subtle[direction]({ name: 'AES-GCM', iv }, key, chunk)])
   })
   return new Blob(chunks)

@@ -40,8 +40,9 @@ export interface Row {
   readonly from?: string | undefined
   /**
    * Is set if this copy's source was itself unsent. It lists the chain of unsent sources, with the
-   * direct source last. A move deletes its source's row, so discarding the move rebuilds that row
-   * from this list.
+   * direct source last. Say that Ada, offline, adds a photo and then moves it, which is a copy and
+   * a delete. The delete removes the photo's own row. If she then discards the move, that row is
+   * rebuilt from this list.
    */
   readonly unsentSources?: readonly string[] | undefined
   /**
@@ -84,7 +85,11 @@ export interface Reason {
   readonly message: string
 }
 
-/** What the tabs broadcast to each other. After `'changed'`, a tab reads all rows again. */
+/**
+ * What the tabs broadcast to each other. After `'changed'`, a tab reads all rows again, and after
+ * `'row'` that one. `'forgotten'` is a sign-out. `'deleted'` and `'forbidden'` say that the file is
+ * gone, or that the user may no longer read it. `'progress'` and `'failed'` report on the sending.
+ */
 export type TabMessage =
   | { readonly kind: 'changed'; readonly isDiskFull?: true }
   | { readonly kind: 'forgotten' }

@@ -1,6 +1,7 @@
 /**
- * Limits concurrent downloads, and deduplicates those of one file. A browser opens six connections
- * to a host, so a gallery would otherwise keep uploads and the app's own requests waiting.
+ * Limits concurrent downloads, and runs those of one file one after the other, so that the later
+ * ones can find the file in the cache. A browser opens six connections to a host, so a gallery
+ * would otherwise keep uploads and the app's own requests waiting.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import { Semaphore } from '../store/support/semaphore.ts'

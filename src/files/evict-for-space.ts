@@ -2,9 +2,9 @@
  * Evicts cached files when the browser refuses a write of this page for lack of space.
  *
  * Ada's phone is full of cached photos of last year's trip, and she edits her shopping list, which
- * is another group. Her edit must win. So the caches of all registered storages count as one LRU
- * cache here, whether or not their groups are open. A file that is unsent, or kept for offline use,
- * is never evicted.
+ * is another group. Her edit must win. Each group has a *storage*, a database with its cached
+ * files. Here the caches of all registered storages count as one LRU cache, whether or not their
+ * groups are open. A file that is unsent, or kept for offline use, is never evicted.
  */
 import { connectIfThere } from '../adapters/indexeddb/existing-database.ts'
 import { fullDisk } from '../adapters/indexeddb/full-disk.ts'

@@ -1,6 +1,7 @@
 /**
- * A read-through cache: gets a file's bytes from this device, or else downloads them. No bytes are
- * returned unless they match the hash in the reference.
+ * A read-through cache: gets a file's bytes from this device, or else downloads them. The app names
+ * a file by its *reference*, which has the file's path, size and hash. No bytes are returned unless
+ * they match that hash.
  *
  * Each file on the device has a *row* of metadata. A download collects its parts in a *spool*, from
  * which an interrupted one resumes. A *kept* file is one that the app has asked to keep offline.
@@ -102,10 +103,13 @@ export class Fetcher {
       if (isDeleted && !deletions.has(source)) await deletions.recordDelete(source)
       // The user may have lost the grant, and the device may have cached other files of that group.
       if (isStoreError(error) && error.code === 'ERR_FORBIDDEN') deletions.check(source)
-      // A move has made the copy meanwhile, and has then deleted its source.
+      // The source is deleted because the app has moved the file, which is a copy and then a
+      // delete. The server has made the copy meanwhile, so the bytes are now under the file's own
+      // path.
       if (isDeleted && source !== file.path && rows.get(file.path)?.isSent === true)
         return this.#fromRemote(file, isKept, ended)
-      // The parts of an earlier download may be what was damaged. They are dropped now.
+      // A resumed download does not match its hash. The stored parts of the earlier attempt may be
+      // the damaged ones. They have been dropped, so one more attempt starts from the beginning.
       if (error instanceof HashMismatchError && error.isResumed) return attempt()
       throw error
     }

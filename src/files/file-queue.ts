@@ -152,8 +152,9 @@ export class FileQueue {
   }
 
   /**
-   * Undoes a move whose copy is discarded: the delete of the source is cancelled. If the remote
-   * never got the source, the source is queued again, with the bytes of the copy.
+   * Undoes a move whose copy is discarded. Say that Ada moves a photo from A to B, and the server
+   * refuses B. When she discards B, the delete of A is cancelled, or she would lose the photo. If
+   * the server never got A either, A is queued again, with the bytes that B has on this device.
    */
   async #keepSourceOf(copy: Row): Promise<void> {
     const { rows } = this.#dependencies
@@ -189,7 +190,8 @@ function sourcesOfCopy(
   path: string,
   source: Row | undefined
 ): Pick<Row, 'from' | 'unsentSources' | 'earlierSources'> {
-  // The source may itself be a copy that is not made yet. Its own source is then copied.
+  // The source is itself unsent. If it is a copy that the server has not made yet, the server is
+  // asked to copy that copy's own source.
   if (source?.isSent === false && !isDelete(source))
     return {
       from: source.from ?? path,
@@ -227,6 +229,7 @@ const sourceWaitMs = 60_000
  */
 export function problemOf({ refusal, isWaiting, sentAt, usedAt }: Row): Reason | undefined {
   if (refusal !== undefined || isWaiting !== true) return refusal
+  // A copy that was sent before, and now waits for its source, was lost in a restore.
   if (sentAt !== undefined) return lostCopy
   return Math.abs(Date.now() - usedAt) > sourceWaitMs ? lateSource : undefined
 }

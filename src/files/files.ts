@@ -3,10 +3,14 @@
  * `sender.ts`) with the read-through cache (`fetcher.ts` and `cache.ts`), and publishes their
  * state. A file is *unsent* until the remote has stored it, and only a sent file can be evicted.
  *
- * An app's handler also has a *catalog* (`remote.ts`), which knows deletes and who may read a file.
- * With a catalog, the device drops the files whose grant its user has lost, and sends again what a
- * server's restore has lost. With the option `peer`, the files are a *part* of that peer, so its
- * sync state and its sign-out include them.
+ * The *remote* is the server or relay that keeps the files. The device has a *row* of metadata for
+ * each file, and for each copy or delete that it has to send. All tabs share the rows, and tell
+ * each other of changes (`#announce`, `receive`).
+ *
+ * An app's file server, the *handler*, also has a *catalog* (`remote.ts`), which knows deletes and
+ * who may read a file. With a catalog, the device drops the files whose grant its user has lost,
+ * and sends again what a server's restore has lost. With the option `peer`, the files are a *part*
+ * of that peer, so its sync state and its sign-out include them.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Peer } from '../store/api/peer.ts'
@@ -343,7 +347,8 @@ class DeviceFiles implements Files {
 
   async close(): Promise<void> {
     this.#closed.abort()
-    // The peer may hear of a sign-out in another tab before these files do.
+    // After a sign-out, the files must leave the screen. If the sign-out was in another tab, the
+    // peer may hear of it first, and close these files before their own message arrives.
     if (this.#isForgotten || this.#peer?.stopped().snapshot()?.details['isForgotten'] === true)
       this.#forgotten.abort()
     await Promise.all([this.#sender.ended, this.#fetcher.ended()])

@@ -41,7 +41,8 @@ export class LostGrants {
     const state = await catalog.stateForUser(path, closed)
     if (state.isForbidden !== true) return state
     const ofGroup = (await rows.current()).filter(row => groupOf(row.path) === groupOf(path))
-    // A screen may show a file that the cache has dropped.
+    // A page may still show this file although the cache has evicted it. There is no row to drop
+    // then, but the page must be told.
     if (rows.get(path) === undefined) announce({ kind: 'forbidden', path })
     // Downloaded files have no `sentAt`, and are dropped at once.
     for (const row of ofGroup.filter(row => row.sentAt === undefined)) await this.#drop(row)

@@ -6,11 +6,14 @@
  * - A server that was restored from a backup may have lost a sent file, a copy, or the tombstone of
  * a delete. The reconciler then marks the row as unsent, and `sender.ts` sends it again.
  *
- * A restore loses the files that arrived last. So the search goes back from the newest sent file,
- * and ends at the first file that the remote still has. A file that is uploaded after the restore
- * would end that search too early, so the search also runs after each upload, before the new file
- * counts as sent. A file whose answer was lost may have arrived long before the device heard of it,
- * so the search does not end at such a file (`Row.isUndated`).
+ * A restore loses the files that arrived last. So `findLost` goes back from the newest sent file,
+ * and ends at the first file that the server still has. Two things could end that search too early:
+ *
+ * - Ada uploads a new file after the restore. The server has it, but lacks older ones. So the
+ *   search also runs after each upload, before the new file counts as sent.
+ * - The answer to an upload was lost, so the file seems to have been sent at its retry. It may have
+ *   arrived long before, and be in the backup although later files are not. So the search does not
+ *   end at such a file (`Row.isUndated`).
  *
  * The *handler* is the app's server for files, and the *remote* is the device's client of it.
  */
@@ -41,7 +44,8 @@ export class Reconciler {
   readonly #dependencies: ReconcilerDependencies
   /**
    * The paths of sent files about which the handler would not answer for lack of a grant. They are
-   * remembered, because the search ends at a later upload before it reaches them.
+   * asked about again by name, because the next search may end at a newer file before it reaches
+   * them.
    */
   readonly #uncheckedPaths = new Set<string>()
   #attemptsLeft = 0
@@ -141,7 +145,9 @@ export class Reconciler {
       }
     }
     await Promise.all(Array.from({ length: concurrency }, worker))
-    // Deletes are queued last, because a delete waits only for copies that are already unsent.
+    // A move is a copy and a delete, and a delete waits only for copies that are unsent. So lost
+    // deletes are queued last. Otherwise one could remove the source of a lost copy before that
+    // copy is made again.
     for (const row of lostDeletes) await this.#sendAgain(row)
   }
 
@@ -214,7 +220,8 @@ export class Reconciler {
       return 'deleted'
     } catch (error) {
       const { code } = diskError(error)
-      // The handler checks the user's quota, and a source, only for a file that it lacks.
+      // The handler checks the user's quota, and looks for a copy's source, only if it lacks the
+      // file. So either error shows that the file is missing.
       if (code === 'ERR_QUOTA' || code === 'ERR_NOT_FOUND') return 'missing'
       if (code === 'ERR_VALUE_TOO_LARGE' || code === 'ERR_VALUE_MALFORMED') return 'unknown'
       if (code !== 'ERR_FORBIDDEN') throw error

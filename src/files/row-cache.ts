@@ -1,8 +1,9 @@
 /**
  * A write-through cache of a device's *rows*, which are the metadata of its files (`device.ts`).
  * With it, a change need not read all rows from the disk. Each tab tells the others which row it
- * has changed. A tab may be closed before it can tell, so all rows are read again now and then:
- * with 800 rows, after every 100 changes (an eighth of their number).
+ * has changed. A tab may be closed before it can tell the others, so each tab reads all rows again
+ * now and then. It does so whenever the changes since its last full read reach an eighth of the
+ * number of rows, which keeps the cost per change constant.
  */
 import { Mutex } from '../store/support/mutex.ts'
 import { closedError, type Device, type Row } from './device.ts'

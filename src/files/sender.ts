@@ -2,8 +2,9 @@
  * Drains a device's durable queue of file uploads, copies and deletes (`file-queue.ts`), oldest
  * first and one at a time, with backoff. A lock lets only one tab send. A *row* is the stored
  * metadata of one file or delete (`device.ts`). The *remote* is the server or relay that takes the
- * files, and a copy's *source* is the file that the remote copies. A *restore* puts a server back
- * to a backup, which loses what was sent since.
+ * files, and a copy's *source* is the file that the remote copies. A row without a `kind` has the
+ * file's bytes on this device. A *restore* puts a server back to a backup, which loses what was
+ * sent since.
  */
 import { jitteredBackoffMs } from '../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../dynamo/core/errors.ts'
@@ -174,8 +175,9 @@ export class Sender {
     const { rows, cache, reconciler, deletions } = this.#dependencies
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.recordDelete(row.path)
-    // This delete was sent before, and is repeated because a restore of the server has lost its
-    // tombstone. The server has made no new one, which means that the user lacks the grant.
+    // Only a delete can be answered with "not stored", which means that the server has no tombstone
+    // for it. This delete was sent before, and is repeated because a restore of the server has lost
+    // its tombstone. The server has made no new one, which means that the user lacks the grant.
     if (!state.isStored && row.sentAt !== undefined) {
       const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
       return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
@@ -191,6 +193,8 @@ export class Sender {
     const mayHaveArrivedEarlier = state.wasStored === true || this.#failures > 0
     // `isUndated` says that `sentAt` may be later than the file's real arrival.
     const isUndated = mayHaveArrivedEarlier ? true : undefined
+    // The search for files that a restore has lost ends at the newest file that the server has. So
+    // it must run before this one counts as sent (`reconciler.ts`).
     const sentAt = (await reconciler?.findLost()) ?? Date.now()
     await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
     await cache.trim()
@@ -277,7 +281,8 @@ export class Sender {
     const stopped = new AbortController()
     const signal = AbortSignal.any([stopped.signal, ended])
     await Promise.race([
-      // An action may be waiting for this very file, and the sync state counts that action.
+      // An app's action may be waiting for this very file, and counts as an unsent write. So
+      // actions are left out of this wait, or the file and the action would wait for each other.
       'sent' in peer
         ? peer.sent({ exceptActions: true, signal }).catch(() => undefined)
         : until(peer.sync(), state => state === 'on the server' || state === 'refused', signal),

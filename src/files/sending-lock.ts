@@ -1,7 +1,10 @@
 /**
- * A mutex among tabs, which lets one tab send at a time, so that no file travels twice. A frozen
- * tab keeps its Web Lock. So a tab that waits pings the holder, and steals the lock if no answer
- * comes. Safety does not depend on the lock: the storage takes each file once, whoever sends it.
+ * A mutex among tabs, which lets one tab at a time upload the device's files, so that no file
+ * travels twice. It is built on a Web Lock, which `Origin` wraps.
+ *
+ * A tab that the browser has frozen keeps its Web Lock, and would block all uploads. So a tab that
+ * waits pings the holder, and steals the lock if no answer comes. Safety does not depend on the
+ * lock: the server stores each file once, whoever sends it.
  */
 import type { Channel, Origin } from '../dynamo/ports/origin.ts'
 import { pause } from '../store/support/pause.ts'
@@ -26,7 +29,8 @@ export class SendingLock {
   constructor(origin: Origin, name: string) {
     this.#origin = origin
     this.#name = name
-    // The holder answers a message, because the timers of a hidden tab may run once a minute.
+    // The holder answers pings, and sends no heartbeats of its own. The timers of a hidden tab may
+    // run only once a minute, but it gets messages at once.
     this.#channel = origin.openChannel<Message, Message>(`sending ${name}`, message => {
       if (message === 'I do') this.#unansweredPings = 0
       else if (this.#isSending) this.#channel.post('I do')

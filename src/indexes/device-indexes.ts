@@ -63,7 +63,8 @@ export class DeviceIndexes {
       this.#stopping.abort(reason)
       void close()
     })
-    // The next peer of this folder can open the indexes as soon as `stop` has resolved.
+    // Under Node.js the indexes lie in the storage's folder. They are committed and closed before
+    // the peer's `stop` resolves, so that the next peer on that folder can open them at once.
     if (hooksOf(peer).openIndexRecords !== undefined)
       addBeforeStopHook(peer, async () => {
         await Promise.all(Array.from(this.listeners, listener => listener.flush()))

@@ -25,8 +25,9 @@ export interface EntryRows {
   readonly dots: readonly string[]
   readonly error: StoreError | undefined
   /**
-   * When an expiry will change the rows or the error, or else `Infinity`. An entry that expires as
-   * a whole needs no such time, because each of its rows has the expiry.
+   * The time at which an expiry will change the rows or the error, or else `Infinity`. That happens
+   * if the entry's concurrent values expire at different times. If they all expire together, no
+   * such time is needed: each row carries the expiry, and queries skip it from then on.
    */
   readonly changesAt: number
 }

@@ -168,7 +168,8 @@ function callsOf<Value>(
       const signal = reader.signal('signal')
       reader.finish()
       const running = start()
-      // A feed that has caught up earlier may not have delivered the latest change yet.
+      // The index follows the list's change feed. Even a feed that has caught up may not have
+      // delivered the very latest change yet. A restart makes it catch up anew, after this call.
       if (running.isCurrent) running.restart()
       await until(running, () => running.isWhole && running.isSettled && running.isCurrent, signal)
       await running.flush()

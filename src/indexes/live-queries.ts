@@ -21,8 +21,9 @@ const buildPauseMs = 250
 const sleepMsMax = 3_600_000
 
 /**
- * `read` caches entries from one run to the next, and `before` is the state that is shown. The
- * result's `changesAt` is the time at which an expiry may change it.
+ * One run of a live query. `read` caches the entries that it has read from one run to the next, and
+ * `before` is the state that is shown now. The result's `changesAt` is the time at which an expiry
+ * may change the result.
  */
 export type LiveQuery<Value, State> = (
   running: RunningIndex<Value>,

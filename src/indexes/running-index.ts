@@ -1,5 +1,7 @@
 /**
- * Keeps one index equal to what a scan of its list would give. Its rows come from three places:
+ * Keeps one secondary index of a list up to date on this device. `index-of.ts` starts it, and
+ * `queries.ts` reads it. The index is a sorted set of *rows*, each an index key with its entry's
+ * id. They come from three places:
  * - The *stored index* follows the list's change *feed*, and is committed with the feed's cursor.
  * - The *overlay*, in memory, has the entries whose value on this device differs from the feed's,
  *   as after the device's own edit.
@@ -36,8 +38,10 @@ const commitDelayMs = 1000
  */
 const urgentEntriesMin = 32
 /**
- * Each own write marks its entry as *stale*, so that the next query reads it. Beyond this many
- * stale entries, a full replica (a peer that stores every key) restarts its feed instead.
+ * Each write of this tab marks its entry as *stale*, so that the next query reads that entry by
+ * itself. After a bulk write that would take thousands of reads. A full replica's feed has its own
+ * writes at once. So beyond this many stale entries, it restarts its feed instead, and queries wait
+ * until that has caught up.
  */
 const staleEntriesMax = 512
 const retryMs = 500
@@ -237,8 +241,9 @@ export class RunningIndex<Value> implements ListListener {
       })
       if (signal.aborted) return
       this.error = undefined
-      // The feed no longer reaches the list's owners. Another tab's edit may have gone to the
-      // outbox just before. `changed` has then ignored that edit, expecting the feed to bring it.
+      // The feed has just lost the list's owners. Another tab may have made an edit a moment ago,
+      // which `changed` has ignored, because it expected the feed to bring it. That edit is now
+      // stuck in the outbox, so the outbox is read.
       if (wasCurrent && !page.isCurrent) await this.#readOutbox()
       this.#cancelCommit ??= this.device.engineLink.clock.schedule(
         commitDelayMs,
@@ -302,6 +307,9 @@ export class RunningIndex<Value> implements ListListener {
       this.#isListPartial = isFullReplica && first?.isWhole !== true
       // The download has ended, but the feed may not have brought its last entries yet.
       if (wasPartial && !this.#isListPartial) return this.restart()
+      // There are four cases. A full replica still downloads the list, so the loop waits. The feed
+      // has caught up, so the index is settled. Owners answer, so the feed will catch up soon. Or
+      // no owner answers.
       if (this.#isListPartial) await pause(engineLink.clock, retryMs, signal)
       else if (this.isCurrent) break
       else if (isFullReplica || first?.from === 'owners') {

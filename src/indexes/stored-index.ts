@@ -30,8 +30,9 @@ interface FeedState {
   /** How many entries the last build has been through. */
   readonly entries: number
   /**
-   * The start of the highest listing since the reset. An entry above it is new, and needs no lookup
-   * of old rows. A reset sends the entries in order, so that saves nearly all lookups of a build.
+   * The highest entry id since the reset, encoded as the start of its listing. An entry with a
+   * higher id is new to the index, so it has no old rows to look up. A reset sends the entries in
+   * order, so that saves nearly all lookups of a build.
    */
   readonly lastListing: string
 }

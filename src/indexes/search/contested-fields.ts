@@ -1,6 +1,10 @@
 /**
- * Finds the fields of an entry that have several values. A plain field has the others in the entry's
- * `conflicts`, and a `multiValue` has them in its own value. Both get one shape here.
+ * Finds the fields of an entry that have several values, because people have written them at the
+ * same time. There are two kinds, which get one shape here:
+ *
+ * - A plain field shows one value. The others are listed in the entry's `conflicts`, beside the
+ *   value.
+ * - A `multiValue` field has all its values inside its own value, under `conflicts`.
  */
 import type { Conflict, Conflicts } from '../../store/api/conflicts.ts'
 import type { ConcurrentValue, DataType, MultiValue } from '../../store/api/data-types.ts'
@@ -44,7 +48,9 @@ function multiValuesIn(
     return Object.entries(value).flatMap(([name, field]) =>
       multiValuesIn(type.typeOf?.(name), field, [...path, name])
     )
-  // A `multiValue` has `leafFits`, and a plain register, whose value is the app's own, has not.
+  // A data type without `typeOf` has no fields. Of those, only a `multiValue` is of interest, and
+  // it is recognised by its method `leafFits`. A plain register lacks that method. Its value is the
+  // app's own, and any `conflicts` in it mean something else.
   const values = type.leafFits && (value as MultiValue<unknown>).conflicts
   return values === undefined ? [] : [{ path, values }]
 }

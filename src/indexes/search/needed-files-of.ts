@@ -44,7 +44,8 @@ export async function neededFilesOf<Value>(
     // not reused.
     name: `files.2:${name}`,
     version,
-    // A page may show any of a codec's concurrent values, and a user may choose a losing value. So
+    // An entry may have concurrent values. A page may show any of them, and a user may resolve a
+    // conflict in favour of a value that is not shown now (`withWinners` builds those outcomes). So
     // the files of all of them are needed.
     keys: (value, { values, conflicts }) =>
       [

@@ -3,8 +3,8 @@
  *
  * An entry has the key `['word', word]` for each of its words (`words.ts`). A search for "oat mi"
  * asks for the entries that have a word beginning with "oat", and also one beginning with "mi".
- * With `orderBy`, an entry has the further key `['order', part]`. The query then walks those keys,
- * and the words only filter them.
+ * With `orderBy`, an entry also has the key `['order', x]`, where x is what `orderBy` returns for
+ * it. The query then walks those keys in order, and the words only filter them.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'

@@ -102,9 +102,10 @@ function cut(text: string, lengthMax: number): string {
 }
 
 /**
- * Returns the index keys of a text. A run without spaces has a key for each of its letters, as with
- * Lucene's CJK bigrams. But each key goes on for several letters, as in a suffix array. So one
- * lookup of a prefix finds a word, and 東京都 does not find 東京と京都.
+ * Returns the index keys of a text. An ordinary word is one key. A run without spaces gets a key at
+ * each of its letters, which goes on for up to eight letters, as in a suffix array. So 東京都 has the
+ * keys 東京都, 京都 and 都, and one lookup of a prefix finds any part of the run. Keys of only two
+ * letters, such as Lucene's CJK bigrams, would let a search for 東京都 find 東京と京都 too.
  */
 export const keysOfText = (text: string): readonly string[] =>
   distinct(wordsOfText(text).flatMap(keysOfWord))
@@ -122,7 +123,8 @@ function keysOfWord(word: string): readonly string[] {
  */
 export function prefixesOfQuery(query: string): readonly string[] {
   const pieces = wordsOfQuery(query).flatMap(word =>
-    // The last keys of a run are only the ends of the key before them.
+    // Near the end of a run, each key is only a suffix of the key before it, and would narrow the
+    // search no further.
     keysOfWord(word).filter((key, at, keys) => !keys[at - 1]?.endsWith(key))
   )
   return distinct(pieces).sort((a, b) => b.length - a.length)

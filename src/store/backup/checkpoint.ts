@@ -13,15 +13,18 @@ import { fromJson, toJson } from './format.ts'
 export type StreamEnds = Readonly<Record<number, number>>
 
 /**
- * What a restore has read: the streams up to these segments, or `'chosen'` if an operator has
- * restored an earlier point or a file. The chosen data then replace what the streams had.
+ * What a restore has read. After a restore of the latest state, that is the last segment of each
+ * stream. It is `'chosen'` if an operator has restored an earlier point or a backup file. That data
+ * then replaces what the streams had.
  */
 export type Origin = StreamEnds | 'chosen'
 
 export interface Checkpoint {
   /** The number of the last segment whose rows this storage is known to have. */
   readonly noted?: number
-  /** What was restored. It is set from a restore until the server has taken the stream over. */
+  /**
+   * What was restored. It is set from the restore until this server has become the stream's writer.
+   */
   readonly origin?: Origin
   /**
    * Where the streams ended when the operator chose to restore an earlier point. She has agreed to

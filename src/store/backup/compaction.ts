@@ -1,8 +1,11 @@
 /**
  * Tiered compaction of the continuous backup's *segments*, which are its uploaded batches of
  * commits. 30 segments become one object in the bucket, 30 of those become one, and so on. Segments
- * are only concatenated, so no restore point is lost. They come from memory, so nothing is
- * downloaded.
+ * are only concatenated, so no restore point is lost. The server keeps its recent segments in
+ * memory for this, so nothing is downloaded.
+ *
+ * An object's `level` counts its merges: a single segment has level 0, and 30 of them make an
+ * object of level 1. A *stream* is this server's log in the bucket.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { streamObjectBytes } from '../../dynamo/core/limits.ts'
@@ -49,8 +52,9 @@ export class Compactor {
   }
 
   /**
-   * Call at a snapshot, to merge what is buffered. An object with segments from before and after a
-   * snapshot would keep the earlier ones past their retention.
+   * Call when a snapshot begins. It merges what is buffered, so that no object has segments from
+   * both before and after the snapshot. Objects are pruned whole, so such an object would keep its
+   * earlier segments past their retention.
    */
   startAnew(): Promise<void> {
     const merging = this.#merge(0)

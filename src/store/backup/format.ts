@@ -32,8 +32,9 @@ export interface SegmentHead {
   /** The segment has all commits up to this time. */
   readonly atMs: number
   /**
-   * `holder` is the id of the peer that holds the *lease*, the right to write this stream. `place`
-   * tells its folder from a copy.
+   * `holder` is the id of the peer that holds the *lease*, the right to write this stream. A copy
+   * of that server's data folder has the same peer id. So `place` identifies the folder too, and
+   * tells the original from a copy.
    */
   readonly holder: string
   readonly place: string
@@ -47,9 +48,13 @@ export interface SegmentHead {
   /** True once the stream has had a snapshot. */
   readonly hasBase: boolean
   /**
-   * - `resumed`: commits before this segment may be in no segment.
-   * - `late`: the same, also after `stopped`, because the server has run without the bucket.
-   * - `replaced`: other data begin here, which do not follow from the earlier segments.
+   * How this segment follows the earlier ones:
+   * - `resumed`: the server has started again, or has dropped unsent rows. Unless the segment
+   *   before says `stopped`, commits before this one may be in no segment.
+   * - `late`: the server has run without the bucket. So commits may be missing even after
+   *   `stopped`.
+   * - `replaced`: an operator has restored other data, which does not follow from the earlier
+   *   segments.
    * - `stopped`: the holder has sent all, and has released the lease.
    * - `retired`: another stream has all that this one has.
    */
@@ -68,8 +73,9 @@ export interface Span {
 }
 
 /**
- * The storage was read after the segment `from` and before the segment `until`, whose time is
- * `atMs`.
+ * A snapshot of all rows. It was read while commits went on, after the segment `from` and before
+ * the segment `until`, whose time is `atMs`. The segments between those make it consistent. Its
+ * rows are stored in a number of `blocks`.
  */
 export interface Snapshot {
   readonly from: number

@@ -24,9 +24,13 @@ import { foreignError, heldError, olderError, outdatedRestoreError } from './ref
 import type { SealedBucket } from './sealed-bucket.ts'
 
 /**
- * Intervals as fractions of the lease's duration, `takeoverMs`. A candidate watches even an expired
- * lease for the time `look`. That is longer than `retry`, so after an outage of the bucket, a living
- * holder renews its lease before the candidate takes it.
+ * Intervals as fractions of the lease's duration, `takeoverMs`. The holder sends a segment at least
+ * every `heartbeat`, repeats a failed upload after `retry`, and checks the bucket's contents every
+ * `verify`.
+ *
+ * A *candidate*, a server that wants the lease, watches even an expired lease for the time `look`.
+ * After an outage of the bucket, the lease of a living holder looks expired too. `look` is longer
+ * than `retry`, so that holder renews its lease before the candidate takes it.
  */
 export const takeoverShares = {
   heartbeat: 1 / 3,
@@ -36,6 +40,7 @@ export const takeoverShares = {
 } as const
 
 const attemptsMax = 5
+/** How long the write of a competing server may take to show, in a bucket without conditions. */
 const rivalWriteMs = 500
 
 /** The end of the stream `id`: the number and the header of its last segment. */
@@ -174,12 +179,17 @@ function streamsToAcquire(
   const { location } = sealed.bucket
   const own = tips.filter(({ head }) => head.holder === self.holder)
   const others = tips.filter(tip => !own.includes(tip))
-  // `noted` is the last segment that a storage is known to have. So this folder is an older copy.
+  // The holder records each segment's number on its disk, and repeats that number in the segment's
+  // header (`noted`). If the bucket has a higher number than this folder, the folder is an older
+  // copy of the holder's.
   if (own.some(({ head }) => head.noted > checkpointed)) throw olderError(location)
-  // The other streams, if any, are those of this server's own cluster.
+  // If any other stream belongs to a member of this server's cluster, the bucket is that cluster's.
+  // The server then needs only its own stream.
   if (others.length === 0 || others.some(({ head }) => isMember(head.holder))) return own
-  // `origin` is set only after a restore. It has the last segment of each stream at that time. It
-  // is `'chosen'` if the operator chose an earlier point, and `replaces` then has those segments.
+  // The other streams belong to servers that this one does not know. It may take them over only if
+  // it was restored from them, and none has grown since. `origin` is set only after a restore, and
+  // has the last segment of each stream at that time. It is `'chosen'` if the operator chose an
+  // earlier point, and `replaces` then has those segments.
   if (origin === undefined) {
     if (own.length === 0) throw foreignError(location)
     return own
@@ -225,7 +235,8 @@ export async function append(
   const bytes = await sealed.sealRows(name, head, [])
   if (!(await sealed.createSegment(id, last + 1, bytes))) return undefined
   if (sealed.ignoresConditions) {
-    // Two servers that start at once both find the name free. The later write wins.
+    // Without conditional writes, two servers that start at once both find the name free, and the
+    // later write wins. So each waits a moment, and reads back whose segment is there.
     await pause(clock, Math.min(self.takeoverMs * takeoverShares.retry, rivalWriteMs))
     const stored = await sealed.bucket.read(name)
     if (stored === undefined || !equalBytes(stored, bytes)) return undefined

@@ -7,6 +7,10 @@
  * A *segment* is one uploaded batch of commits, and a *stream* is one server's log of segments
  * (`README.md`). The *tip* is the stream's last segment. A *gap* is a period whose commits may be
  * in no segment. A new snapshot closes it.
+ *
+ * The *bucket* is the object storage that holds the backup. `candidate` has this server's access to
+ * it and its clock. `sender` uploads the segments, and `problems` has the failures that the
+ * backup's status reports.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -123,7 +127,8 @@ export class Maintenance {
   }
 
   /**
-   * Call after an outage. It schedules a verification, because the bucket may have come back empty.
+   * Call after an outage. The bucket may have come back empty, so this makes a pruning due, which
+   * begins with a verification.
    */
   bucketIsBack(): void {
     this.#dueMs.pruning = 0
@@ -192,8 +197,8 @@ export class Maintenance {
       return true
     } catch (error) {
       if (signal.aborted) return true
-      // The peer stops just before its stream. The last snapshot and its segments are still whole
-      // then.
+      // At a shutdown the peer closes its storage just before this loop is ended. That is no
+      // problem of the backup, whose last snapshot and segments are still whole.
       if (isStoreError(error) && error.code === 'ERR_CLOSED') return false
       // An outage is logged once, and `bucketIsBack` verifies again.
       if (task !== 'verify' || !problems.has('segments')) problems.failed(task, error)
@@ -252,7 +257,8 @@ export class Maintenance {
   async #sendSnapshot(): Promise<void> {
     const { candidate, storage, sender, files, signal } = this.#dependencies
     const { sealed, clock } = candidate
-    // A bucket that loses each snapshot at once must not get one after the other.
+    // If something keeps deleting objects from the bucket, each verification finds a loss and asks
+    // for a new snapshot. This backoff keeps that from becoming a busy loop.
     if (this.#losses > 1)
       await this.#alarm.sleep(
         backoffMs(this.#losses, { firstMs: 2000, longestMs: snapshotRetryMsMax })
@@ -321,13 +327,18 @@ export class Maintenance {
     await files?.prune(oldestMs, cutoff.bucketNowMs)
   }
 
+  /** Writes the *label* again if it is missing. That object names the backup's cluster. */
   async #repairLabel(): Promise<void> {
     const { sealed } = this.#dependencies.candidate
     const { cluster } = this.#dependencies
     if ((await sealed.readLabel(cluster)) === undefined) await sealed.createLabel(cluster)
   }
 
-  /** Returns the bucket's streams, or none if this server's stream is not whole. */
+  /**
+   * Checks that the bucket still has all of this server's stream and files. A loss opens a gap, so
+   * that a new snapshot follows. Returns the bucket's streams, or none if this server's stream is
+   * not whole. Then nothing is pruned.
+   */
   async #verify(): Promise<readonly ListedStream[]> {
     const { candidate, sender, files, times, problems } = this.#dependencies
     const { sealed, clock } = candidate

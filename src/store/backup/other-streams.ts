@@ -2,6 +2,11 @@
  * Verifies the *streams* of the other servers, which are their logs in the continuous backup
  * (`README.md`). A restore merges all streams, so a server's backup is not "ok" while another
  * stream is broken.
+ *
+ * A stream has numbered *segments* of commits, and *snapshots*, whose rows lie in *blocks*. It is
+ * complete if it has its last snapshot, and all segments since. `maintenance.ts` calls `damageIn`
+ * at each verification. The header of a stream's last segment says who writes it (`holder`), and
+ * whether it has ever had a snapshot (`hasBase`).
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { names } from './format.ts'
@@ -35,7 +40,8 @@ export async function damageIn(
     // about to retire.
     if (head?.mark === 'retired' || head?.hasBase === false || head?.holder === self.holder)
       continue
-    // A listing can miss the segments that are merged while it runs.
+    // The stream's writer merges small objects into larger ones. A listing that runs meanwhile can
+    // miss both forms, so the bucket is listed once more before damage is reported.
     const again = (await sealed.streams()).find(({ id }) => id === listed.id)
     if (again !== undefined && !looksWhole(again))
       return new StoreError(

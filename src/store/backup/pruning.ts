@@ -26,9 +26,12 @@ export interface Cutoff {
 }
 
 /**
- * Computes the cutoff for a stream. In a bucket that is a folder, the times come from the machine's
- * own clock. So a leap between two segments, which may be a long downtime or a wrong date, counts
- * only once the new date has lasted for a day.
+ * Computes the cutoff for a stream: its retention, counted back from now by both clocks.
+ *
+ * If the bucket is a folder, its times come from the machine's own clock, so there is no second
+ * clock. Say that this clock jumps a year ahead. All restore points would then look expired, and be
+ * deleted. The jump shows as a *leap* between the times of two segments, but so does a long
+ * downtime. So the time after a leap is trusted only once the new date has lasted for a day.
  */
 export function cutoffOf(
   { clock, self }: LeaseCandidate,
@@ -59,8 +62,8 @@ export async function pruneOwn(
   const oldest = oldestNeeded(snapshots, cutoff)
   if (oldest === undefined) return 0
   const retained = new Set(snapshots.map(({ from }) => from).filter(from => from >= oldest.from))
-  // The segment 1 stays as long as the first snapshot. It tells a restore that there was nothing
-  // before.
+  // Segment 1 stays for as long as the first snapshot does. It shows a restore that the stream
+  // began there, and that nothing earlier has been pruned.
   const isUnpruned = oldest === snapshots[0] && spans[0]?.first === 1
   // An object is needless if that snapshot, or a merged object before it, has all its segments.
   let reached = isUnpruned ? 0 : oldest.from
@@ -110,7 +113,8 @@ export async function pruneOthers(
     const lastWritten = spans.at(mark === 'retired' ? -2 : -1)
     const isExpired = atMs < machineMs && (lastWritten?.storedAtMs ?? 0) < bucketMs
     if (mark !== 'retired') {
-      // A restore must not meet half a stream, so the deletes wait for the next round.
+      // A stream is first marked as retired, and deleted only in a later round. Otherwise a restore
+      // could meet a half-deleted stream, and take it for damaged.
       if (holder === self.holder) await append(candidate, tip, 'retired')
       else if (!isMember(holder) && isExpired) await append(candidate, tip, 'retired', atMs + 1)
     } else if (isExpired) {

@@ -152,7 +152,11 @@ export class Replay {
       )
   }
 
-  /** False if other data begin with this segment. It also reports a gap before the segment. */
+  /**
+   * False if the replay must end before this segment. That is so if an operator has restored other
+   * data, which begins there (`'replaced'`) and has no snapshot yet. It also reports a gap if
+   * commits before the segment may be missing.
+   */
   #continuesData({ mark, atMs }: Segment): boolean {
     const { gap } = this.#options
     const before = this.reached ?? { ...this.#snapshot, mark: undefined }
@@ -218,7 +222,8 @@ export class Replay {
       const newer = this.#segmentRows.get(key)
       if (key.startsWith(rowKinds.value)) this.#values.set(key, value)
       else if (key.startsWith(rowKinds.record)) {
-        // The newer record may still have a large value that only the snapshot has.
+        // A newer record from the segments is yielded here, in the place of the snapshot's. It may
+        // still have a large value that only the snapshot has, and `#values` holds that only now.
         const isDeleted = newer?.length === 0
         if (!isDeleted) yield [key, newer ?? value]
         if (newer !== undefined) this.#segmentRows.delete(key)

@@ -2,7 +2,9 @@
  * Point-in-time recovery: the state of all streams of a bucket at one time, read as the blocks of
  * an ordinary backup and a list of files. The streams of several servers merge as replicas do.
  *
- * A *stream* is the log of one server (`README.md`). A *grave* is the record that outlasts a
+ * A *stream* is the log of one server: snapshots of its rows, and *segments* with the commits since
+ * (`README.md`). A `Replay` computes one stream's rows at the wanted time (`replay.ts`). A *gap* is
+ * a period whose commits the bucket may lack. A *grave* is the record that outlasts a
  * garbage-collected tombstone. Writes that it covers are *buried*, and are not restored.
  */
 import type { ReplicaPolicy } from '../extension/policy.ts'
@@ -47,8 +49,9 @@ export class RestorePoint {
   /** One replay for each stream, the newest first. */
   readonly #replays: readonly Replay[]
   /**
-   * The graves of all streams, by position on the ring. A server that died last week has values
-   * that the others have deleted since.
+   * The graves of all streams, by position on the ring. The stream of a server that died last week
+   * still has values that the others have deleted since. Their graves keep those values from being
+   * restored.
    */
   readonly #graves = new Map<string, StoredRecord>()
 
@@ -113,9 +116,9 @@ export class RestorePoint {
   }
 
   /**
-   * Like `blocks`, but a restore to an earlier time must not undo everything. The policy says for
-   * each key whether it gets its state at the `chosen` time, its `latest` state, or `both` merged.
-   * Revocations get both.
+   * Like `blocks`, but a restore to an earlier time must not undo everything. If Ada has logged out
+   * since that time, her login must not work again. So the policy says for each key whether it gets
+   * its state at the `chosen` time, its `latest` state, or `both` merged. Revocations get both.
    */
   async *blocksToRestore(policy: ReplicaPolicy): AsyncGenerator<BackupBlock> {
     const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#options

@@ -18,8 +18,8 @@ export interface RetryOptions {
 
 const outageMsMax = 600_000
 /**
- * How long a throttled read is retried. Providers throttle by prefix, so the label may be readable
- * meanwhile.
+ * How long a throttled read is retried. Providers throttle by the prefix of a name, so the label
+ * may be readable meanwhile. Without this allowance, a throttled object would count as missing.
  */
 const throttledMsMax = 120_000
 const retryMs = 2000

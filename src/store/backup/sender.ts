@@ -1,7 +1,7 @@
 /**
- * Log shipping: batches the rows of commits into numbered segments, and uploads one at a time. Each
- * segment also renews this server's lease on the backup (`lease.ts`), so an idle server sends empty
- * ones as heartbeats.
+ * Log shipping for a server's continuous backup: batches the rows of commits into numbered
+ * segments, and uploads one at a time. Each segment also renews this server's lease on the backup
+ * (`lease.ts`), so an idle server sends empty ones as heartbeats.
  *
  * Rows collect in `#next` while `#sending` is uploaded. The *tip* is the last segment in the
  * bucket. A segment's `mark` is `'resumed'` if rows before it were dropped, and `'stopped'` if it
@@ -103,8 +103,9 @@ export class Sender {
   }
 
   /**
-   * Lifts the upload budget, so that segments which somebody waits for are not held back, until the
-   * returned function is called.
+   * Call while a backlog is worked off, such as a device's offline actions, each of which waits for
+   * a segment of its own. Until the returned function is called, a much larger burst of uploads is
+   * allowed (`upload-budget.ts`).
    */
   beginBacklog(): () => void {
     this.#budget.backlogs++

@@ -106,9 +106,10 @@ export class BackupStream {
   async start(): Promise<void> {
     const { clock, sealed } = this.#options
     const { bucket } = sealed
-    // Two machines may have restored the same point, and only one of them may serve it. So a folder
-    // that has just been restored from the bucket, whose `origin` is an object, does not start
-    // without the lease.
+    // Usually a server starts even if the bucket is away, and acquires the lease later. A folder
+    // that has just been restored to the bucket's latest state, whose `origin` is then an object,
+    // must not. Two machines may have restored the same state, and only the lease decides which of
+    // them may serve it.
     const isRestored = typeof (await readCheckpoint(this.#run.storage)).origin === 'object'
     const waitFor = <Result>(what: string, work: Promise<Result>): Promise<Result> =>
       withProgress(this.#options, () => `The start waits for ${bucket.location} to ${what}.`, work)
@@ -300,8 +301,10 @@ export class BackupStream {
   }
 
   /**
-   * Returns the local checkpoint. A server that was restored from a file knows nothing of the
-   * bucket's streams, so it replaces those that its first start finds.
+   * Returns the local *checkpoint*, the row that says how this server's storage relates to the
+   * bucket (`checkpoint.ts`). A server that was restored from a backup file knows nothing of the
+   * logs (*streams*) in the bucket. So its first start notes where they end, and it may replace
+   * them only up to there.
    */
   async #checkpointForLease(): Promise<Checkpoint> {
     const { storage } = this.#run
@@ -433,8 +436,8 @@ export class BackupStream {
   }
 
   /**
-   * Stops the peer, because another server has the lease. Two servers that do not know each other
-   * would both give out the next invoice number.
+   * Stops the peer, because another server has the lease. If both went on serving without knowing
+   * each other, each would decide alone, and both could give out the same invoice number.
    */
   #stepDown(reason: unknown): void {
     this.#isFenced = true

@@ -1,11 +1,15 @@
 /**
- * Limits the rate at which the continuous backup uploads its log *segments*, with two token
- * buckets, because each request costs money.
+ * Limits the rate at which the continuous backup uploads its log *segments*, because each request
+ * costs money. It uses two token buckets (rate limiters, not storage buckets), which refill at the
+ * same rate and differ in size.
  *
- * The small bucket makes a group commit: when it is empty, all who wait for the backup share one
- * segment a second. A backlog, such as a device's offline actions, gains nothing from that, because
- * each action waits for the one before. So a backlog is limited only by the large bucket, which
- * holds the requests that quiet times have left unused.
+ * Normally an upload needs a token of each. Once the small one is empty, all who wait for the
+ * backup share one segment a second, as in a group commit.
+ *
+ * That would be too slow for a *backlog*. Say that Ada's device brings 600 offline actions. Each
+ * waits until the one before is backed up, so they cannot share a segment, and would take ten
+ * minutes. So during a backlog only the large token bucket counts, which holds the requests that
+ * quiet times have left unused.
  */
 
 const burstMax = 20

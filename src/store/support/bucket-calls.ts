@@ -1,6 +1,6 @@
 /**
- * Runs the requests to a bucket or to a backup folder with timeouts, retries and bounded
- * concurrency.
+ * Runs the requests to a *bucket*, which is object storage such as S3, or to a backup folder, with
+ * timeouts, retries and bounded concurrency.
  *
  * A call gets four attempts, each with a longer *deadline*. That is an idle timeout, which starts
  * again at each sign of progress. It grows with the size of the request and with the bucket's
@@ -44,8 +44,9 @@ export const silenceMsMax: number = firstDeadlineMs * factorMax
  */
 const bytesPerMs = 300
 /**
- * No progress shows while an upload drains from the buffers of its socket. So an upload that is
- * overdue also gets the time that this many bytes take on its share of 64 kbit/s.
+ * An upload reports progress when it hands bytes to its socket, and not when they arrive. On a slow
+ * link it therefore looks stalled while the socket's buffers drain. So an overdue upload also gets
+ * the time that `bytesMax` take on its share of 64 kbit/s.
  */
 const draining = { bytesMax: 256 * 1024, bytesPerMs: 8, msMax: 120_000 } as const
 const requestsAtOnce = 32
@@ -79,8 +80,9 @@ export class BucketCalls {
   #isClosed = false
   #answerCount = 0
   /**
-   * The least factor for a deadline. It follows the latest response times, so that a slow bucket
-   * does not get each request twice.
+   * The least multiple of the first deadline that any attempt gets. It follows the latest response
+   * times. Otherwise each first attempt at a slow bucket would time out, and each request would be
+   * sent twice.
    */
   #factorMin = 1
 

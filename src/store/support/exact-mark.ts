@@ -1,4 +1,11 @@
 /**
+ * A prefix that says "take the rest of this secret or name literally". The command line refuses a
+ * text that looks like a mistake, such as `"abc"` with its quotes. A user who does mean the quotes
+ * writes `dynamesh-exact:"abc"`. The library strips the prefix too, so that a program and a command
+ * derive the same key from one environment variable.
+ */
+
+/**
  * The escape of a secret or a name. The command line refuses a text that looks like a mistake, such
  * as `"abc"` with its quotes, and `dynamesh-exact:"abc"` says that the quotes are meant. The library
  * strips the mark too, so that a program and a command derive the same key from one variable.

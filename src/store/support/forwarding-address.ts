@@ -4,8 +4,8 @@
  * (`dynamo/core/move-traces.ts`).
  *
  * The value is the JSON of the places to which entries of that id have moved, the latest first. It
- * is only a hint, because anybody who may write the entry may write its address too. The entries
- * themselves say whether they belong together.
+ * is only a hint, because anybody who may write the entry may write its address too. So a reader
+ * checks the entry that it finds there, whose own data says whether it is the moved one.
  */
 import { forwardingPlacesMax } from '../../dynamo/core/limits.ts'
 
@@ -16,7 +16,10 @@ export function isEntryPath(given: unknown): given is EntryPath {
   return Array.isArray(given) && given.length === 2 && given.every(part => typeof part === 'string')
 }
 
-/** `first`, and then the places that these siblings name. */
+/**
+ * Returns the places in `first`, followed by those that the address's concurrent values
+ * (`siblings`) list, the latest first and without repeats. A malformed value is ignored.
+ */
 export function placesIn(
   siblings: readonly { readonly text: string | undefined; readonly hybridTime: number }[],
   ...first: readonly EntryPath[]

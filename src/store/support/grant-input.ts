@@ -43,6 +43,8 @@ export function grantOf(given: unknown): Grant {
     .filter(part => part.isWellFormed() && endsInName.test(part))
   const exact = reader.boolean('exact', false)
   const [list, item] = texts.map(text => utf8(text))
+  // A grant covers the keys that begin with its prefix. With `exact` it covers one key only, so
+  // `[list, item]` is then encoded as that item's key.
   const prefix =
     exact && list !== undefined && item !== undefined ? itemKey(list, item) : utf8(texts.join('/'))
   const grant = {

@@ -1,11 +1,14 @@
 /**
- * Names the lists that hold a group's history. Each change of an entry leaves a signed *record*
- * there (`../../groups/history/README.md`). The garbage collection of files must search those lists
- * too, for the photos of deleted entries. This file is what the two share, so that a page with
- * files need not load the history.
+ * Names the lists that hold a group's history. Each change of an entry leaves a signed *history
+ * record* there, which is what "record" means in this file (`../../groups/history/README.md`). The
+ * garbage collection of files must search those lists too, for the photos of deleted entries. This
+ * file is what the two share, so that a page with files need not load the history.
  */
 
-/** A record is stored once for each query: by its entry, by time, and, for a delete, in the bin. */
+/**
+ * A record is stored in one list for each way to query it: by its entry, by time, and, for a
+ * delete, in the *bin*, the list of deleted entries.
+ */
 export type RecordOrder = 'entry' | 'time' | 'bin'
 
 /** The prefix `dynamesh.` marks the library's own lists, whose items are no user's unsent edits. */

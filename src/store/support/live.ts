@@ -31,8 +31,9 @@ export function mustBeListener(listener: unknown): void {
  * the last one has gone. Setting the same value again notifies nobody.
  *
  * With `read`, a snapshot is computed on demand, and can differ from what the listeners have heard.
- * React may thus draw `'saving'` between two calls of `set('on the server')`. The second call must
- * then notify after all, or the screen would say `'saving'` for good.
+ * Say that they have heard `'on the server'`. React then renders during a write, and its snapshot
+ * says `'saving'`. When the write ends, `set('on the server')` repeats the last value. It must
+ * notify all the same (`hasSnapshotDiffered`), or the screen would say `'saving'` for good.
  */
 export function live<Value>(
   first: Value,

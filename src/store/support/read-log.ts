@@ -1,7 +1,10 @@
 /**
- * Records what a peer reads while a function of the app runs. A group's files need that for their
- * option `needed`, the app's function that lists the files which are still in use. Its answer says
- * nothing of a list that it has not read, or could not decrypt.
+ * Records what a peer reads while a function of the app runs.
+ *
+ * A group deletes the files that no entry refers to. It learns the references from the app's
+ * function `needed`. If that function has not read a list, or could not decrypt an entry, its
+ * answer lacks those references, and their files would be deleted wrongly. So the garbage
+ * collection logs what the function reads, and knows which lists the answer covers.
  */
 
 /** What a peer has read since the log was opened. */

@@ -1,16 +1,16 @@
 /**
- * The record of the last restore from a backup: when it happened, and how old the
- * backup was. It is stored under two reserved keys. A backup lacks later changes of users' rights,
- * so servers use the record to invalidate credentials from before the restore. Devices learn from
- * it which of their writes may be lost.
+ * The record of the last restore from a backup: when it happened, and how old the backup was. It is
+ * stored under two reserved keys. A backup lacks later changes of users' rights: if Ben was removed
+ * from a team after it, the restore undoes that. So servers use the record to invalidate
+ * credentials from before the restore. Devices learn from it which of their writes may be lost.
  */
 import { restoresToldMax, retainedWriteMsMin } from '../../dynamo/core/limits.ts'
 
 export const restoredKey = '@restored'
 /**
- * The key of the whole record. `restoredKey` has only its time, and is all that a restore by
- * release 0.5.0 has stored. So `detailsKey` may be of another restore, and counts only while both
- * keys name the same time.
+ * The key of the whole record, whereas `restoredKey` has only its time. A restore by release 0.5.0
+ * writes only `restoredKey`, and leaves the details of an earlier restore in place. So the details
+ * count only while both keys name the same time.
  */
 const detailsKey = '@restored-from'
 

@@ -1,12 +1,16 @@
 /**
- * The inside of a segment, which only members read: protobuf, compressed by raw DEFLATE (RFC 1951),
- * and encrypted by AES-256-GCM with the header as associated data. Browsers have all of these built
- * in, so a page can read a mailbox without this library's code.
+ * Encodes and decodes the body of a segment. A *mailbox* is the encrypted log of a group's data at
+ * a relay, and a *segment* is one immutable file of it. The newest segment is the *head*. A segment
+ * has a header, which the relay can read, and a body, which only members can. The body has
+ * *entries*, one for each key, and a *summary* of the whole mailbox. `../README.md` has the
+ * overview.
+ *
+ * The body is protobuf, compressed by raw DEFLATE (RFC 1951), and encrypted by AES-256-GCM with the
+ * header as associated data. Browsers have all of these built in, so a page can read a mailbox
+ * without this library's code.
  *
  *     ciphertext = nonce (12) | AES-GCM( length of the body (4) | DEFLATE(body) )
- *
- * A *segment* is one immutable file of a group's mailbox at a relay. The newest is the *head*.
- * `../README.md` has the overview.
+ *     (the sizes are in bytes)
  */
 import { deflateSync, inflateSync } from 'fflate'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
@@ -37,12 +41,17 @@ export const nonceBytes = 12
 const lengthBytes = 4
 /** Leaves space for the envelope, and for what DEFLATE adds to random bytes. */
 export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
-/** A larger body is one big value, which is mostly compressed already and would hold up a page. */
+/**
+ * A larger body is not compressed. It is one big value, which is mostly compressed already, and
+ * compressing it would block the page.
+ */
 const compressedBytesMax = 512 * 1024
 
 /**
- * These fields repeat the wire format's `SyncSource`, because a page reads a mailbox before it has
- * loaded the table of all messages.
+ * Describes the data that the mailbox holds: the id of the data set (`origin`), its number of keys,
+ * and, while the mailbox is incomplete, the id of the data set that is still `awaited`. These
+ * fields repeat the wire format's `SyncSource`, because a page reads a mailbox before it has loaded
+ * the table of all messages.
  */
 const sourceFields = { origin: hex(1, 8), keys: uint(2), awaited: optionalHex(3, 8) }
 
@@ -52,8 +61,8 @@ const summaryFields = {
    */
   source: needed(part(1, 'SyncSource', codecOf('the source of a sync', sourceFields))),
   /**
-   * The writer and its wall time. A device deletes an expired value only once a second clock
-   * agrees, and this can be that clock.
+   * The member who has written the segment, and her wall time. A device deletes an expired value
+   * only once a second clock agrees that its time has come, and this can be that clock.
    */
   writer: peer(2),
   wallMs: uint(3),

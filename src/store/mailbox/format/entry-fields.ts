@@ -1,6 +1,7 @@
 /**
- * The encoding of an *entry*, which is all that a mailbox holds of one key (`entry.ts`). This file
- * hashes nothing, so that a page's first visit reads quickly.
+ * The encoding of an *entry*, which is all that a mailbox holds of one key (`entry.ts`). Unlike
+ * `entry.ts`, this file computes no hashes. So a page that opens a group for the first time can
+ * decode and show the entries quickly, before its peer has loaded.
  */
 import { Reader } from '../../../dynamo/core/bytes/codec.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'

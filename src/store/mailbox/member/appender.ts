@@ -1,11 +1,18 @@
 /**
- * Appends one *segment*, an encrypted and signed batch of entries, to a mailbox. The append is a
- * compare-and-swap on the *listing*, the names of the mailbox's segments. It then advances this
- * device's *checkpoint*, its record of the segments that it has merged (`checkpoint.ts`).
- * `../README.md` has the overview.
+ * Appends one *segment*, an encrypted and signed batch of entries, to a *mailbox*, the log of a
+ * group's data at a relay. `upload.ts` chooses the entries, and calls this class on a member's
+ * device. `../README.md` has the overview.
+ *
+ * The append is a compare-and-swap on the *listing*, the names of the mailbox's segments. If
+ * another member has appended first, it fails with a conflict. Otherwise it advances this device's
+ * *checkpoint*, its record of the segments that it has merged (`known`, see `checkpoint.ts`).
+ *
+ * An entry is all that the mailbox has of one key, and its *place* identifies that key. A newer
+ * entry *shadows* the older ones at its place.
  *
  * The relay refuses a segment if the mailbox is full. A refusal shows the mailbox's *capacity*,
- * which is remembered for a while. The *reserve* is extra space that ordinary edits may not use.
+ * which is remembered for a while. The *reserve* is extra space that ordinary edits may not use, so
+ * that a full mailbox can still be compacted.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { bodyBytesMax, nonceBytes, sealSegment, type Body, type Summary } from '../format/body.ts'
@@ -74,7 +81,8 @@ export class Appender {
   /**
    * Returns a signed, empty segment. It proves to the relay that this member may write, and so may
    * join the queue in which competing writers take turns. Its number is one that no stored segment
-   * has, so a reader has no copy to replay ({@link proofNumber}).
+   * has ({@link proofNumber}). So a viewer, who can download every stored segment, cannot pass one
+   * of those off as a proof.
    */
   async proof(): Promise<Uint8Array> {
     const digest = listingDigest([])
@@ -163,7 +171,9 @@ export class Appender {
     if (result.status === 'stored') return undefined
     if (result.status === 'conflict') throw conflictError()
     const capacity = {
-      // `freeBytes` leaves out the reserve, and a relay may round sizes up.
+      // The capacity is below the size that was just refused. For an append without the reserve,
+      // the relay's `freeBytes` gives a further bound. Both are needed, because `freeBytes` leaves
+      // out the reserve, and a relay may round sizes up.
       bytes: Math.min(bytesAfter - 1, usesReserve ? Infinity : bytesBefore + result.freeBytes),
       message: result.message,
       untilMs: run.clock.monotonicMs() + capacityKnownMs

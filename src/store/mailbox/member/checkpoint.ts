@@ -29,9 +29,9 @@ export const checkpointRow = rowCodec('the checkpoint of a mailbox', {
 export const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
 
 /**
- * A checkpoint's name with this suffix names a second row, which has the name of the newest
- * *settled* segment. `groups/people/edits/uploaded-entries.ts` explains that term, and reads the
- * row.
+ * The suffix of a second row beside a checkpoint. That row has the name of the newest *settled*
+ * segment: one that is so old that the group has it for sure, even if this member is removed now.
+ * `groups/people/edits/uploaded-entries.ts` reads the row.
  */
 export const settledSuffix = '-settled'
 

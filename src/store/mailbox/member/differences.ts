@@ -1,6 +1,8 @@
 /**
- * Finds the entries of the replica that differ from those of a mailbox, and so must be uploaded.
- * The replica has merged the mailbox, so such an entry is newer, whoever has written it.
+ * Finds the entries of this device's replica (`local`) that must be uploaded to a *mailbox*, the
+ * encrypted log of a group's data at a relay. An *entry* is all that either side has of one key.
+ * The replica has merged the mailbox before, and `known` lists what the mailbox holds. So where the
+ * two differ, the replica's entry is the newer one, whoever has written it.
  *
  * An entry is identified by its *place*, the ring position of its key. A place is *dirty* if either
  * side has changed there, and *pending* once a read has shown a difference. Both sets are in
@@ -53,7 +55,10 @@ export class Differences {
   readonly #recent = new Set<string>()
   #cachedBytes = 0
   #needsScan = true
-  /** The lost entry for which the mailbox was downloaded again, until its record is back. */
+  /**
+   * The place of an entry that the replica has lost, from the new download until it is back
+   * (`#recoverLost`).
+   */
   #lostPlace: string | undefined
 
   constructor(exchange: Pick<Exchange, 'local' | 'known'>) {
@@ -138,7 +143,8 @@ export class Differences {
     if (this.pendingCount > 0) for (const { place } of dirty) this.settled(place)
     const mayDiffer = ({ place, hash }: EntryRef): boolean =>
       hash === undefined || hash !== contents.live.get(place)?.hash
-    // In the order of keys, a segment compresses better, and its reader writes each page once.
+    // The entries are sorted by key. A segment then compresses better, and the device that
+    // downloads it writes each page of its database once.
     const unread = dirty
       .filter(mayDiffer)
       .sort((a, b) => compareBytes(a.key ?? noKey, b.key ?? noKey))
@@ -177,9 +183,12 @@ export class Differences {
 
   /**
    * Handles an entry that the replica has merged and now lacks, as after a damaged row. The first
-   * time, it forgets the checkpoint and ends the round, so that a new download brings the entry
-   * back. An entry that is missing even then is a grave (the remains of a tombstone) that this
-   * device has no space for.
+   * time, this forgets the checkpoint, and throws to end the round. The next round then downloads
+   * the whole mailbox again, which brings the entry back.
+   *
+   * An entry that is missing even then is a grave (the remains of a tombstone) that this device has
+   * no space for. It is dropped from the index of the mailbox, so that the download is not repeated
+   * for ever.
    */
   #recoverLost(place: string, contents: Contents): void {
     if (this.#lostPlace !== undefined) return contents.drop(place)

@@ -1,11 +1,14 @@
 /**
- * Downloads a mailbox's *listing*, the list of its segments, and merges their entries into the
- * replica.
+ * Downloads a *mailbox*, the encrypted log of a group's data at a relay, and merges its entries
+ * into this device's replica. The files of the log are *segments*, and the list of their names is
+ * the *listing*. An *entry* is all that the mailbox has of one key. `rounds.ts` makes one
+ * `Download` for each new listing.
  *
- * Segments are read newest first, so that no entry is merged that a newer one *shadows*: the old
- * value would be on the screen until its successor came. Deletes are merged after all values.
- * Suppose that Ada has moved an item, and Ben's download is cut short. He then has the item twice
- * for a while, and never loses it.
+ * Segments are read newest first, and an entry is skipped if a newer segment has one for the same
+ * key, which *shadows* it. Otherwise an old value would be on the screen until its successor came.
+ * Deletes are merged after all values. Suppose that Ada has moved an item, by a put of one key and
+ * a delete of another, and Ben's download is cut short. He then has the item twice for a while, and
+ * never loses it.
  *
  * The newest segment is the *head*. A merged segment gets a stored *manifest*, the list of its
  * entries (`manifest.ts`), so that a later download can skip that segment.
@@ -106,7 +109,9 @@ export class Download {
     if (canSaveLater) return
     await known.save()
     this.#savedMs = run.clock.monotonicMs()
-    // If this download is cut short, the next one reads the head and the deletes again.
+    // The stored bytes of a segment are discarded once it is merged. Those of the head, and of a
+    // segment with deletes, are kept until the end. If this download is cut short, the next one has
+    // to read them again.
     const isHead = name === this.#names.at(-1)
     if (deletes.length === 0 && !isHead) await partial.discard(name)
   }

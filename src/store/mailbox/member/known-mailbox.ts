@@ -1,5 +1,7 @@
 /**
- * What this device has stored about one mailbox: a *checkpoint*, which names the segments that it
+ * A *mailbox* is the encrypted log of a group's data at a relay. Its files are *segments*, and each
+ * holds *entries*, one for each key. This class is what the device has stored about one mailbox, so
+ * that a visit downloads only what is new. That is a *checkpoint*, which names the segments that it
  * has merged (`checkpoint.ts`), and for each segment a *manifest*, which lists its entries
  * (`manifest.ts`).
  *
@@ -120,9 +122,11 @@ export class KnownMailbox {
 
   /**
    * Marks the checkpoint's segments as *settled*, if the newest of them is old enough. A settled
-   * segment has reached the group, which an acknowledged one may not have. To remove Cy, Ada
-   * downloads the mailbox, and then announces a new link. If Cy uploads between those two steps,
-   * the group never gets that edit (`groups/people/edits/uploaded-entries.ts`).
+   * segment has reached the group for sure, which one that the relay has merely acknowledged may
+   * not have. To remove Cy, Ada downloads the mailbox, and then announces a new link, which has a
+   * new mailbox. If Cy uploads between those two steps, the group never gets that edit. His device
+   * uses the mark to tell him which of his edits may be lost
+   * (`groups/people/edits/uploaded-entries.ts`).
    *
    * So call this only just after the roster has shown that this device's link is still the newest.
    */
@@ -133,7 +137,8 @@ export class KnownMailbox {
     if (name === undefined || name === this.#settledName || ageMs < settlingMs) return
     this.#settledName = name
     const key = metaKey(this.#rowName + settledSuffix)
-    // If the write fails, a removed person is only shown more edits that may have arrived.
+    // A failed write is harmless. A removed person is then warned about more of her edits than
+    // necessary.
     this.#run.storage.write([{ type: 'put', key, value: fromMapKey(name) }]).catch(() => undefined)
   }
 

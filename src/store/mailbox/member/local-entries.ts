@@ -1,5 +1,7 @@
 /**
- * Reads this device's replica as mailbox entries (`../format/entry.ts`), and merges entries into it.
+ * Reads this device's replica as the entries of a *mailbox*, the encrypted log of a group's data at
+ * a relay, and merges downloaded entries into the replica. An *entry* is all that a member knows of
+ * one key (`../format/entry.ts`).
  *
  * The replica may keep one key in several rows, and an entry combines them:
  *
@@ -10,8 +12,8 @@
  * | grave | the version of a delete whose tombstone was garbage-collected |
  * | index | the key and its record's hash: a leaf of the Merkle tree |
  *
- * A grave does not store its key. So an entry is identified by its *place*: the key's hash, which is
- * also its position on the ring.
+ * A grave does not store its key. So an entry is identified by its *place*: the key's hash, which
+ * is also its position on the ring.
  */
 import { concatBytes, fromMapKey, toHex, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
@@ -151,6 +153,8 @@ export class LocalEntries {
     return wait<boolean>(done => {
       let isRefused = false
       operations.merge({ peer: self, as: 'relayed' }, key, record, {
+        // These are no hints, but further rows for the same commit. They say that a first download
+        // is unfinished, and no crash may leave the copies on the disk without them.
         hints: () => firstSync.unstoredRows,
         refused: () => (isRefused = true),
         settled: () => done(!isRefused),

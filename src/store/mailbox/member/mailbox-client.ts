@@ -1,7 +1,17 @@
 /**
- * A member's calls to one mailbox at a relay: it gets the *listing* (the names of the segments),
- * reads segments, and appends them. With a WebSocket, the relay also pushes appends (`news.ts`),
- * and lets competing writers take *turns* in a queue.
+ * A member's calls to one *mailbox*, the encrypted log of a group's data at a relay. The files of
+ * the log are *segments*. This class gets the *listing*, which is their names, reads segments, and
+ * appends them. Small requests go over a WebSocket if there is one (`transport.ts`), and large
+ * segments always by HTTP (`remote`).
+ *
+ * With a socket, the relay also pushes the appends of other members, the *news* (`news.ts`).
+ *
+ * An append is a compare-and-swap, and fails with a conflict if somebody else has appended first.
+ * If Ben types on a fast link, Ada on a slow one would lose every time. So after a conflict she
+ * joins the relay's *writers' queue*. During her *turn*, the appends of other sockets fail instead.
+ *
+ * A `handover` has the downloads that the page has begun before the peer's code had loaded
+ * (`handover.ts`).
  */
 import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

@@ -1,11 +1,14 @@
 /**
- * Schedules the sync with the mailbox at one relay, and keeps its state. A *round* (`rounds.ts`)
- * merges what the mailbox has, and then uploads what it lacks.
+ * Schedules a member's sync with one *mailbox*, the encrypted log of her group's data at a relay,
+ * and keeps the state of that sync. The files of the log are *segments*, and hold *entries*, one
+ * for each key. A *round* (`rounds.ts`) merges what the mailbox has, and then uploads what it
+ * lacks.
  *
- * An append that the relay announces (*news*) starts a round that only merges. Otherwise each
- * append would make all members who are online upload the edits that they have from each other. A
- * failure starts a backoff, which ends early with an own edit, with the network's return, and when
- * the page is hidden or stops.
+ * An append that the relay announces (*news*) starts a round that only merges. Members who are
+ * online also get each other's edits directly, often before the mailbox has them. If news started
+ * an upload too, all of them would upload those same edits at each append. A failure starts a
+ * backoff, which ends early with an own edit, with the network's return, and when the page is
+ * hidden or stops.
  *
  * An append is a compare-and-swap on the *listing*, the names of the mailbox's segments. A member
  * who loses that race has a *conflict*, and then queues at the relay for a *turn* to append.
@@ -345,7 +348,8 @@ export class MailboxSync {
       return canMarkWhole(this.#exchange)
     }
     if (this.#state !== 'full' && this.#failures === 0) this.#setState('syncing')
-    // Another relay or secret means another mailbox, for which no earlier upload counts.
+    // This device knew no segment of the mailbox, as when the app has changed its relay or secret.
+    // Its writes may be marked as uploaded, but that was to another mailbox, so the mark must go.
     if (wasEmpty) this.#listener.lostEntries()
     // A round that only merges leaves the upload to the next round.
     return kind === 'merge' || this.#upload()

@@ -100,8 +100,9 @@ export class Mailboxes {
   }
 
   /**
-   * The *seal* is the key that authenticates the contexts which callers get. It also accepts the
-   * contexts that a page has made on a first visit (`handover.ts`).
+   * Returns the peer's *seal*, the key of the MAC by which it recognises the contexts that it has
+   * given to callers. This one also accepts the contexts that a page has made on a first visit,
+   * before the peer ran (`handover.ts`).
    */
   get seal(): ContextSeal {
     const { seal, options } = this.#run

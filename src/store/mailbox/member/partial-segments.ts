@@ -1,7 +1,9 @@
 /**
- * Resumable downloads of a mailbox's large files (*segments*). The bytes of a slow download are
- * stored as they arrive, in rows by offset, so that the next visit asks only for the rest. The rows
- * are only a cache. A segment's name contains its hash, so any damage is detected.
+ * Resumable downloads of the large files (*segments*) of a *mailbox*, the encrypted log of a
+ * group's data at a relay. If Ada opens the app for a few seconds at a time on a slow link, a large
+ * segment would otherwise never arrive. The bytes of a slow download are stored as they arrive, in
+ * rows by offset, so that the next visit asks only for the rest. The rows are only a cache. A
+ * segment's name contains its hash, so any damage is detected.
  */
 import { concatBytes, toMapKey, wordAsHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'

@@ -1,9 +1,11 @@
 /**
- * Anti-entropy with the mailbox at one relay, in rounds: merge what is listed there, and then upload
- * whatever differs from it. That one rule sends own edits and those of members without a mailbox. It
- * also repairs a lost acknowledgement, and refills a relay that has lost its disk or gone back in time.
+ * A member's anti-entropy with the mailbox at one relay. It goes in *rounds*: merge what the
+ * mailbox has into the replica, and then upload whatever still differs. That one rule sends the
+ * member's own edits, and those that she has from members who use no mailbox. It also repairs a
+ * lost acknowledgement, and refills a relay that has lost its disk or gone back in time.
  *
- * `mailbox-sync.ts` decides when a round runs, and makes one call at a time.
+ * This class does the download, and holds the objects that do the upload. `mailbox-sync.ts` decides
+ * when a round runs, and makes one call at a time.
  *
  * A *mailbox* is an encrypted log of a group's entries. Its *listing* names its files (*segments*),
  * and the newest segment has a *summary* of the whole mailbox (`../format/body.ts`).
@@ -53,6 +55,8 @@ export class Rounds {
   async download(): Promise<void> {
     const { known, local, client, signal, run } = this.#exchange
     await known.open()
+    // An open gate has just confirmed that this peer's invite link is still the group's newest. So
+    // the segments that it has known for a while have surely reached the group.
     if (run.options.gate?.isOpen.snapshot() === true) known.settle()
     const names = await client.list(known.checkpoint.names)
     while (!local.isReady && !signal().aborted) await pause(run.clock, readyPollMs)
@@ -140,8 +144,9 @@ export class Rounds {
       // as *unconfirmed* (`wholeness.ts`), so that neither takes it for the whole group.
       const isOfGroup = summary.writer !== self && !isUnconfirmed(summary.source)
       if (isOfGroup || firstSync.state !== 'none') firstSync.receivedAll(summary.source)
-      // A device deletes an expired value only once a second clock agrees. The writer may be
-      // another browser on this very phone, with the same clock, so the relay must agree too.
+      // A device deletes an expired value only once a second clock agrees that its time has come.
+      // The last writer's clock can be that one. But the writer may be another browser on this very
+      // phone, with the same wrong date, so the relay's clock must agree too.
       if (summary.writer !== self)
         clocks.toldByMailbox(Math.min(summary.wallMs, client.relayWallMs))
     })

@@ -1,6 +1,10 @@
 /**
- * Reads a whole mailbox into memory, with the newest entry of each key. A page's first visit shows
- * its rows from that snapshot, before it has a replica (`peer/tabs/first-visit.ts`).
+ * Reads a whole *mailbox*, the encrypted log of a group's data at a relay, into memory. When Ada
+ * opens an invite link for the first time, her page shows the data from that snapshot, while the
+ * peer's code still loads (`peer/tabs/first-visit.ts`).
+ *
+ * The files of the log are *segments*, and `names` lists them, oldest first. Several may have an
+ * *entry* for the same key, and only the newest of those counts.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { position } from '../../../dynamo/core/ring/position.ts'

@@ -1,7 +1,7 @@
 /**
- * One WebSocket to a mailbox: it matches answers to requests, and closes when the relay falls
- * silent. A false alarm is cheap, because each request can be repeated by HTTP or on the next
- * socket.
+ * One WebSocket from a member to a *mailbox*, the log of her group's data at a relay, whose files
+ * are *segments*. This class matches answers to requests, and closes when the relay falls silent. A
+ * false alarm is cheap, because each request can be repeated by HTTP or on the next socket.
  *
  * It also follows the name of the mailbox's newest segment, the *head*. So a heartbeat can prove
  * that nothing has changed, and save a request for the *listing* of all segments.

@@ -1,8 +1,11 @@
 /**
- * Keeps a socket to a mailbox, and chooses between it and HTTP for each small request.
+ * Keeps a WebSocket to a *mailbox*, the log of a group's data at a relay, and chooses between that
+ * socket and HTTP for each small request. `mailbox-client.ts` makes the requests. Each can be
+ * repeated, so one may go both ways.
  *
- * The socket is dialled when the relay has answered by HTTP, or when HTTP is silent. It is not dialled
- * while requests fail, because Firefox delays each WebSocket that follows a failed one.
+ * A socket is dialled when the relay has answered by HTTP, or when an HTTP request stays
+ * unanswered. None is dialled while requests fail, because Firefox delays each WebSocket that
+ * follows a failed one.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
@@ -56,7 +59,8 @@ export class Transport {
   async request<Result>(request: SmallRequest<Result>, signal: AbortSignal): Promise<Result> {
     const answer = await this.socket?.ask(request.frame, request.bytes)
     if (answer !== undefined) return request.resultOf(answer)
-    // HTTP/2 keeps all requests on one connection, even if that has died. A socket makes a new one.
+    // A second HTTP request would not help against silence: HTTP/2 keeps all requests on one
+    // connection, even if that has died. A new socket opens a new connection.
     const result = await withChildSignal(signal, race =>
       Promise.race([request.byHttp(race.signal), this.#repeatOnSocket(request, race.signal)])
     )

@@ -1,8 +1,9 @@
 /**
  * Appends the pending entries to a mailbox, compacts it, and makes space in it when it is full.
  *
- * A mailbox is a log of immutable *segments* at a relay. An entry is *dirty* if it may differ from
- * the mailbox's, and *pending* once that is known (`differences.ts`).
+ * A *mailbox* is the log of a group's data at a relay. It consists of immutable *segments*, which
+ * hold *entries*, one for each key. An entry of this device's replica is *dirty* if it may differ
+ * from the mailbox's, and *pending* once that is known (`differences.ts`).
  *
  * An app *moves* an item by a put of one key and a delete of another. If the delete reached the
  * mailbox alone, other members would lose the item. So no delete is uploaded before an earlier put.
@@ -71,9 +72,10 @@ export class Upload {
   }
 
   /**
-   * Returns the entries of a compaction that travel in the segment of an edit. While other writers
-   * queue for their turns at the relay, a compaction in a segment of its own would always come too
-   * late for the compare-and-swap.
+   * Returns the entries of a small compaction, to be sent in the same segment as an edit. Each
+   * append is a compare-and-swap. While several members write, they queue at the relay, and each
+   * gets a *turn* for one append. A compaction in a segment of its own would come after that turn,
+   * and always lose the race.
    */
   async #piggybackedEntries(): Promise<readonly EntryRef[]> {
     const contents = await this.#exchange.known.contents()

@@ -1,14 +1,19 @@
 /**
- * Decides whether a mailbox claims to have all of its group's data. The claim is the field `source`
- * in the summary of each segment (`../format/body.ts`). A source has an `origin`, which names a
- * data set, and a number of `keys`. If it also has `awaited`, the origin whose data is still to
- * come, it is incomplete.
+ * Decides whether a *mailbox*, the log of a group's data at a relay, claims to have all of that
+ * data. A newcomer who downloads the mailbox relies on the claim to call her lists whole.
+ *
+ * The claim is the field `source` in the summary of each *segment*, a file of the log
+ * (`../format/body.ts`). A source has an `origin`, which is the id of a data set, and its number of
+ * `keys`. If it also has `awaited`, the id of the data set that is still to come, the mailbox is
+ * incomplete.
  *
  * Suppose that a relay has lost a mailbox, and Cy, who was just invited, adds an item. The mailbox
  * then has all of Cy's replica, but the next visitor must not take that one item for the whole
- * list. So Cy marks the mailbox as *unconfirmed*, until a member comes who has synced before. The
- * mark is a source that is incomplete and has 0 keys. A replica waits only for a source that is
- * larger than itself, so this mark makes no replica of any release wait.
+ * list. So Cy marks the mailbox as *unconfirmed*, until a member comes who has synced before.
+ *
+ * That mark is a source that is incomplete and has 0 keys. The 0 matters. A replica that meets a
+ * source with more keys than its own counts itself as incomplete until it has downloaded that
+ * source. With 0 keys, the mark has that effect on no replica of any release.
  */
 import type { SyncSource } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Exchange } from './exchange.ts'
@@ -25,7 +30,8 @@ export function nextSource(exchange: Exchange, own: SyncSource, isLast: boolean)
   if (cannotConfirm(exchange)) return { origin: own.origin, keys: 0, awaited: own.origin }
   const before = exchange.known.checkpoint.summary?.source
   const isWhole = isLast || (before?.origin === own.origin && before.awaited === undefined)
-  // A mailbox that is being filled says that it awaits this replica, as a newcomer would.
+  // While this member is still filling the mailbox, the claim says that her own data set is
+  // awaited.
   return isWhole ? own : { ...own, awaited: own.awaited ?? own.origin }
 }
 

@@ -12,7 +12,10 @@ import { CallerGone } from '../../engine/runtime/caller-gone.ts'
 import { atMost } from '../../support/wait.ts'
 import type { AskParts, PartCount } from './tab-parts.ts'
 
-/** A tab that takes longer to count may have work, and so stands in the way of the sign-out. */
+/**
+ * A tab that takes longer than this to answer is assumed to have unsent work, and so blocks the
+ * sign-out.
+ */
 const answerMsMax = 2000
 
 export class AllParts {
@@ -50,7 +53,9 @@ export class AllParts {
     this.isVerified = this.#verifying.size === 0
     const answers = await Promise.all([...this.#tabs].map(ask => this.#countOf(ask)))
     const byName = new Map<unknown, PartCount>()
-    // A tab may not have heard of another's latest work yet, so the highest count is taken.
+    // A part with a `name` is shared by the tabs, and each of them reports it. One tab may not have
+    // heard of another's latest work yet, so the highest count is taken. A part without a name
+    // belongs to one tab, and counts by itself.
     for (const count of answers.flat().toSorted((a, b) => pendingCountOf(a) - pendingCountOf(b)))
       byName.set(count.name === undefined ? count : `${count.kind} ${count.name}`, count)
     this.counts = [...byName.values()]

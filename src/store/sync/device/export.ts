@@ -62,7 +62,8 @@ export async function* exportBackup(
   // time 0, so that an import treats it as stale.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({
-    // Each link of a group has a cluster of its own, and a backup must outlast a replaced link.
+    // When a group's invite link is replaced, the group moves to a cluster with a new name. The
+    // backup names the group's first cluster, so that it can still be imported after that.
     cluster: options.firstCluster || options.cluster,
     wallMs: Math.max(Math.floor(clock.wallMs()), 0),
     clusterMs,
@@ -115,7 +116,8 @@ async function* entriesOf(
   ofReplica: OfReplica | undefined
 ): AsyncGenerator<BackupEntry | ExpiredCopy> {
   const { storage } = run
-  // The outbox goes first, so a write that is delivered meanwhile is not missed.
+  // The outbox goes first. A write that is delivered during the export moves from the outbox to the
+  // replica or the cache, which are read later, so it is not missed.
   yield* unsentEntries(run, outbox)
   yield* ofReplica?.(run) ?? []
   await cache.written()
@@ -208,8 +210,8 @@ async function* stateBlocks(
 }
 
 /**
- * Reads the rows under a prefix, a block at a time. A damaged row is left out: other members have
- * the same, and so do their backups.
+ * Reads the rows under a prefix, a block at a time. A damaged row is left out. Other members have
+ * the same revocations and graves, and so do their backups.
  */
 async function* blocksOf(
   storage: Storage,

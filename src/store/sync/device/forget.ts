@@ -1,8 +1,9 @@
 /**
  * `peer.forget()`: wipes a device's data at a sign-out, and refuses if that would lose unsent work.
  * That work may also be in a *part*, which is a component with work outside the outbox, such as the
- * queue of file uploads. The peers of closed tabs are wiped together with this one. The steps
- * resemble a two-phase commit:
+ * queue of file uploads. Where each tab runs a peer of its own, closed tabs leave their storages
+ * behind. Those peers are wiped together with this one (`own`). The steps resemble a two-phase
+ * commit:
  *
  * 1. Wait until the outboxes and the parts have delivered their work, and the servers have a
  *    backup of it.
@@ -28,9 +29,10 @@ import { sum, UnsentWork, type CountedPeer } from './unsent-work.ts'
 const pollEveryMs = 50
 /**
  * The wait for unsent work is prolonged whenever a batch, or the clearing of a list, makes
- * progress. The app may have called it before `forget`, and it may have been queued in its tab
- * behind other calls. Such progress counts only for this long after the calls that were under way
- * at `forget` have ended. Otherwise an app that saves every second would never let the wait end.
+ * progress. Say that Ada's app starts a large batch and then calls `forget`. The batch may still be
+ * queued in her tab behind other calls, and so reach the peer only after `forget`. It must still
+ * get its time. But an app that saves every second would never let the wait end. So such progress
+ * counts only for this long after the calls that were under way at `forget` have ended.
  */
 const laterCallsMs = 60_000
 
@@ -112,9 +114,9 @@ export async function forgetDevice(
     void peer.leave().then(over, over)
   }
   for (const peer of left.peers) if (!isBlocked && isOnline(peer)) leave(peer)
-  // If all owners leave at once, any of them may end up with the copies. They must end up with
-  // `own`, which runs on if the sign-out fails. So `own` waits for the others, unless the ring has
-  // a member that stays.
+  // If all owners leave at once, any of them may end up with the copies. The copies must end up
+  // with `own`, the only peer that runs on if the sign-out fails. So `own` leaves only after the
+  // others, unless the ring has a member that stays and can take them.
   const mayLeave = (): boolean =>
     leaving.size === 0 ||
     ringOf(own.run).members.some(({ peerId }) => !forgottenIds.includes(peerId))
@@ -122,7 +124,8 @@ export async function forgetDevice(
   const isLeaving = !isBlocked && isOnline(own) && (isForced || mayLeave())
   if (isLeaving) leave(own)
   await until(() => leaving.size === 0)
-  // A peer that has not begun to leave can go on without a restart.
+  // Step 3 stops the peer, which must restart if the sign-out is then refused. If it has not begun
+  // to leave, the work is counted here already, so that a refusal costs no restart.
   if (!isLeaving) countAndRefuseLoss()
   // Steps 3 and 4: end the runs, count once more, and delete.
   await endAll(peers, async () => {
@@ -146,8 +149,9 @@ function hasWorkBesideReplicas(own: Forgetting, left: LeftBehind, parts: AllPart
 }
 
 /**
- * Calls `decide` when all runs have ended. The first peer's data is deleted last, so that it can
- * try again after any failure.
+ * Ends the run of each peer, calls `decide`, and then erases their storages in reverse order. The
+ * recursion keeps all storages open until `decide` has returned. The first peer is `own`. Its data
+ * is deleted last, so that it can try the sign-out again after any failure.
  */
 async function endAll(
   [peer, ...others]: readonly Forgetting[],
@@ -171,8 +175,9 @@ interface Waiting {
    */
   readonly isLate: () => boolean
   /**
-   * Waits for the servers' backups. Each flush ends by itself, and may take half of what is left of
-   * a caller's time.
+   * Waits until the servers have backed up the acknowledged writes. Each of `flushes` is a check to
+   * poll, which becomes true by itself in the end. If the caller has set a timeout, this wait takes
+   * at most half of what is left of it.
    */
   readonly untilFlushed: (flushes: readonly (() => boolean)[]) => Promise<void>
 }
@@ -240,9 +245,10 @@ function beginDeliveryCheck(peer: Forgetting, isLate: () => boolean): () => bool
   const { run, outbox, sync } = peer
   const { connectivity } = run
   const isAnswered = outbox.verifyDelivered()
-  // A peer that has just started is disconnected long before its first dial can have failed. So to
-  // stay alone, it must also know that it is offline, or expect no other peer, in which case
-  // `isReaching` is true without a connection.
+  // True if no connection is to be expected. Being disconnected is not enough, because a peer that
+  // has just started is disconnected long before its first dial can have failed. It must also know
+  // that it is offline, or expect no other peer. `isReaching` is true without a connection only in
+  // that second case.
   const staysAlone = (): boolean =>
     connectivity.isDisconnected && (connectivity.isOffline || connectivity.isReaching)
   return () => {

@@ -46,7 +46,8 @@ export async function importBackup(
   let skipped = 0
   let hasRestoredState = false
   let isOfWholeReplica = true
-  // The policy may defer some entries until the owners have all the others.
+  // `policy` has the rules of the layer above, such as the app framework. It may hold some entries
+  // back until the owners have all the others.
   const filter = policy.beginImport<BackupEntry>(environmentOf(dependencies, requests))
   let isOld: boolean | undefined
   const reportProgress = (total: number): void =>
@@ -88,8 +89,9 @@ export async function importBackup(
   }
   await gravesDelivered(dependencies, signal)
   await filter.end()
-  // A device that has imported a member's whole replica needs no first sync. So it is treated like
-  // the device that has created the group.
+  // A new member of a group counts as incomplete until it has downloaded the data from another
+  // member. A device that has imported a member's whole replica needs no such download. So it is
+  // treated like the device that has founded the group.
   if (isOfWholeReplica && copies > 0 && skipped === 0) dependencies.protocol.founded()
   reportProgress(copies + skipped)
   return { copies, skipped }

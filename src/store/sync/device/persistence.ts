@@ -1,7 +1,13 @@
 /**
- * Requests persistent storage, so that the browser does not evict the data. Firefox asks its user,
- * so the request waits until there is something to lose: an own write, or a group's data, of which
- * this device may come to have the last copy.
+ * Requests persistent storage (`navigator.storage.persist()`), so that the browser does not evict
+ * the peer's data when the disk gets full.
+ *
+ * Firefox shows its user a prompt for that. So the request waits until there is something to lose:
+ * a write of this device, or data of which this device may come to have the last copy, because it
+ * is a full replica or its cluster has no server.
+ *
+ * A peer that runs in a worker cannot make the request. One of the pages then makes it in the
+ * peer's place (`offered`).
  */
 import type { Run } from '../../engine/driver/run.ts'
 import { hasServers } from '../../engine/driver/servers.ts'
@@ -45,7 +51,10 @@ export class Persistence {
     else void this.#requestAndReport()
   }
 
-  /** Each page offers to `ask` the browser in the place of a worker. One of them is taken. */
+  /**
+   * Each page calls this with a function that asks the browser. It waits until there is something
+   * to lose. Then only the first page that is still open asks.
+   */
   async offered(ask: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     await untilAborted([signal], () => this.#pageIsNeeded.promise)
     if (this.#isAsked || signal?.aborted === true) return

@@ -15,7 +15,10 @@ import type { Run } from '../../engine/driver/run.ts'
 import { mayBeUnsent } from '../local/unsent.ts'
 import { partsOf } from './export.ts'
 
-/** A damaged replica fails the export: a backup must not lack a key in silence. */
+/**
+ * Lists all keys of the replica. A damaged row fails the export, because a backup must not silently
+ * lack a key.
+ */
 export async function* replicaBackup(
   run: Run
 ): AsyncGenerator<BackupEntry | ExpiredCopy, void, void> {
@@ -29,8 +32,10 @@ export async function* replicaBackup(
 }
 
 /**
- * Lists the backup's entries for one key. A large value has a row of its own, which a write may
- * replace before it is read here. The key's newer record is then listed too.
+ * Lists the backup's entries for one key. A large value has a row of its own, which may be gone
+ * when it is read here. `partsOf` then returns false, and the key's record is read again. If the
+ * record has changed, a write has replaced the value, and the newer record is listed too. If it has
+ * not changed, the value was lost, and the export fails.
  */
 async function* replicaEntries(
   run: Run,

@@ -73,10 +73,12 @@ export class TabParts {
   /**
    * Resolves when the work that a write depends on has been sent. There are three cases:
    *
-   * - With a `milestone`, the part itself says when that is reached.
-   * - With `isPerTab`, only this tab's busy parts count, and their failures are ignored.
+   * - With a `milestone`, the write waits for one named event, such as the founding of a team. The
+   *   part itself says when that has happened.
+   * - With `isPerTab`, each tab has its own work of that kind, and answers for itself. Only this
+   *   tab's busy parts count, and their failures are ignored.
    * - Otherwise this tab answers for all tabs. After a reload an app may open its files late, so
-   * this first waits for a part of that kind.
+   *   this first waits for a part of that kind.
    */
   async #untilSent({ kind, isPerTab, milestone }: Dependency): Promise<void> {
     const signal = this.#offering?.signal ?? AbortSignal.abort()
@@ -92,7 +94,8 @@ export class TabParts {
     await until(this.#added, () => ofKind().length > 0, signal)
     const parts = ofKind()
     const results = await Promise.allSettled(parts.map(async part => part.sent?.(signal)))
-    // An app may close its files in the moment in which they say that all is sent.
+    // An app may close its files just when they report that all is sent, and the wait then ends
+    // with an abort. So a part also counts as done if it has nothing unsent.
     const hasSentAll = ({ work }: DevicePart, at: number): boolean =>
       (results[at]?.status === 'fulfilled' && !signal.aborted) || work.snapshot().unsent === 0
     if (parts.length === 0 || !parts.every(hasSentAll))
@@ -109,7 +112,8 @@ export class TabParts {
 
   readonly #answer: AskParts = async question => {
     if (typeof question === 'object') await this.#untilSent(question.sent)
-    // Work that cannot be verified counts as delivered, as a write does.
+    // A failed check is ignored. Work that the server has acknowledged then counts as safe, just as
+    // an acknowledged write does when the device is offline.
     else if (question === 'verify')
       await Promise.allSettled(this.#parts.map(async part => part.verify?.()))
     else if (question !== 'count')

@@ -1,5 +1,6 @@
 /**
- * Counts the work that a sign-out would lose, and tells the application what is in the way.
+ * Counts the work that a sign-out would lose, and builds the error with which `peer.forget()` then
+ * refuses (`forget.ts`).
  *
  * That work is the keys of which only this device may have a copy, and the items of its *parts*. A
  * part is a feature that has unsent work of its own and reports its count, such as the queue of
@@ -47,6 +48,7 @@ export class UnsentWork {
    * may be one write of one key, and they count as forty, not as forty-one.
    */
   readonly #keysOfParts: ReadonlySet<string | undefined>
+  /** The keys at risk on this tab's peer. `#keys` also counts those of closed tabs. */
   readonly #ownKeys: number
   readonly #keys: number
 

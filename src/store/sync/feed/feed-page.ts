@@ -13,10 +13,12 @@ export interface FeedItem {
   /** The whole key: list and item. */
   readonly key: Uint8Array
   /**
-   * The record with all its values, dots and its context, so a write can be based on it. If it has
-   * only one sibling, the list of writes that this one supersedes may be left out. Owners need that
-   * list, so hand such a record to a replica only if it may be the last copy. It is `emptyRecord`
-   * for an item whose tombstone has been garbage-collected.
+   * The record with all its values, dots and its context, so a write can be based on it. It is
+   * `emptyRecord` for an item whose tombstone has been garbage-collected.
+   *
+   * To save bytes, a record with only one sibling may lack the list of writes that this sibling
+   * supersedes. Replicas need that list, so hand such a record to a replica only if it may be the
+   * last copy.
    */
   readonly record: WholeRecord
   /** True when the item has no value. */

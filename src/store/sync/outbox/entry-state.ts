@@ -9,6 +9,10 @@
  *
  * A *row* is an entry's stored form (`entry-row.ts`). A *direct* write is one that is sent without
  * waiting in the outbox, as a server's writes are.
+ *
+ * The states are classes and not object literals, because V8 may decide to allocate a literal in
+ * the old generation for good. Most states live for milliseconds, and would then last until a full
+ * garbage collection (see `dynamo/core/containers/in-flight-map.ts`).
  */
 import { emptyContext, type CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'

@@ -42,8 +42,8 @@ const staysCurrentMs = 2000
 export interface KeyReader {
   readonly changeFlag: ChangeFlag
   /**
-   * A number that the reading tab sets when it wants to know that its view has caught up. The next
-   * patch carries the number back, and so shows that it was made after that request.
+   * A barrier. A tab sets this number to learn when its copy has caught up with its own writes. The
+   * next patch carries the number back, and has every write that was answered before.
    */
   mark: number
   /** The latest state, unless the reader has it. */

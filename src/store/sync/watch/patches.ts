@@ -61,7 +61,8 @@ export type KeyPatch = WatchChange & ViewStatus
 export interface RangeState extends Omit<RangeChange, 'entries'>, ViewStatus {
   /**
    * True while all that there is to show are the first pages of a download. A live value shows
-   * them. A watch waits, because programs take its first value for the list.
+   * them. The public call `watch` waits instead, because a program takes the first value that it
+   * yields for the whole list.
    */
   readonly isFirstLoad?: boolean
   /** True if the owners themselves may lack items. Callers are then not told `isWhole`. */

@@ -7,8 +7,9 @@
  * is an interval of keys. The window is *current* while the list's change feed keeps it up to date.
  * Otherwise its items come from the cache, which the public API calls `'kept'`.
  *
- * The watched list has three sets of spans. In `loaded`, all that this device has is in memory. In
- * `complete`, no item is missing. And `followed` is what the feed keeps up to date.
+ * An item's *name* is its key as a string. The watched list has three sets of spans. In `loaded`,
+ * all that this device has is in memory. In `complete`, no item is missing. And `followed` is what
+ * the feed keeps up to date.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -108,8 +109,9 @@ export class RangeWindow {
   }
 
   /**
-   * Call before items beyond the limit leave the memory. It marks them as dirty while their names
-   * are still known, so that the next patch removes those that the reader has.
+   * Call before the watch drops the items beyond the limit from memory. The reader may still have
+   * some of them, as when new messages have pushed them out of a chat's window. They are marked as
+   * dirty while their names are still known, so that the next patch removes them.
    */
   dropBeyondLimit(): void {
     if (this.#visibleSpan !== undefined)
@@ -151,6 +153,7 @@ export class RangeWindow {
     const isFirst = this.#visibleSpan === undefined
     if (isFirst && this.#isTooEarlyForCache()) return undefined
     const isKnown = this.#isKnown(visibleSpan)
+    // A long list is shown while it is downloaded, as soon as its first pages have an item.
     const hasFirstPages = watched.countIn(this.#spanOfFirst(this.#feed.downloaded, 1)) > 0
     if (isFirst && !isKnown && !hasFirstPages) return this.#unknownPatch()
     if (this.#awaitsReplacements(visibleSpan)) return undefined

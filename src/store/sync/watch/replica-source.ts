@@ -1,14 +1,16 @@
 /**
- * Keeps a watched list up to date from this peer's own full replica. Each item is read from the disk
- * once, and later changes come from the replica's commits. So it needs no lease, cursor or checksum.
+ * Keeps a watched list up to date from this peer's own full replica. `list-watch.ts` uses it in
+ * place of an owner's change feed (`list-follower.ts`), and both implement `ListSource`. Each item
+ * is read from the disk once, and later changes come from the replica's commits. So it needs no
+ * lease, cursor or checksum.
  *
  * The invariant: within the followed spans, each item in memory has the replica's record, unless a
  * commit of it is queued here. This class repairs nothing. When the invariant is in doubt, as after
  * a failed read or a lost storage, it ends, and the watch goes on with the change feed.
  *
  * A *span* is an interval of the list's keys, and is *followed* once it is loaded and kept current.
- * A list is *orphaned* while the replica may lack any of its items. The *overlay* has this device's
- * own writes, which are shown on top.
+ * In this file, a list is *orphaned* during the replica's first download, when it may lack any
+ * item. The *overlay* has this device's own writes, which are shown on top.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
@@ -94,6 +96,10 @@ export class ReplicaSource implements ListSource {
     this.#dependencies.changed()
   }
 
+  /**
+   * Also called when the replica's first download begins or ends. The list stays orphaned until the
+   * last commit of that download has been applied here.
+   */
   connectionChanged(): void {
     const { protocol } = this.#dependencies.peer.run
     if (!protocol.isFullReplica) return this.beginAgain()
@@ -104,6 +110,7 @@ export class ReplicaSource implements ListSource {
     this.#dependencies.changed()
   }
 
+  /** Ends this source, and has the watch go on with the change feed. */
   beginAgain(): void {
     if (this.#state === 'ended') return
     this.#end()

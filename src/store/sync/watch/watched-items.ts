@@ -151,9 +151,9 @@ export class WatchedItems {
     if (isConcurrentOrEmpty && this.#cannotHaveBeenReaped(item))
       item.record = mergeRecords(item.record, withHiddenWritesNamed(record, item.record))
     else if (!isEarlier) this.#setConfirmed(item, record)
-    // A feed sends a lone sibling without the list of writes that it has superseded. This record
-    // has the same writes with their lists, which hide a retried write's second copy
-    // (`local/hidden-writes.ts`).
+    // Both records have the same writes, but the one here may be from a feed, which can leave out
+    // the lists of superseded writes. Those lists hide the second copy of a retried write
+    // (`local/hidden-writes.ts`). So with several siblings, the new record is preferred.
     else if (order === 'equal' && record.siblings.length > 1) item.record = record
     // Of two equal records only one stays in memory.
     if (isFromSource) this.#setSourceRecord(item, order === 'equal' ? item.record : record)
@@ -218,7 +218,8 @@ export class WatchedItems {
   }
 
   #setConfirmed(item: MutableItem, record: WholeRecord): void {
-    // Otherwise a record that comes after the return would count as one from before it.
+    // A return from a long absence must be noticed before `learnedMs` is set. If it were noticed
+    // later, this new record would count as one from before the absence.
     this.#detectReturn()
     item.record = record
     item.learnedMs = this.#dependencies.peer.run.clock.wallMs()
@@ -238,13 +239,17 @@ export class WatchedItems {
   }
 
   /**
-   * True if no tombstone for this record can have been garbage-collected (*reaped*) yet. An owner
-   * that answers without the record then lags, or has lost it. That holds if the device learned the
-   * record recently and has not been away since, or still has to hand it to an owner. A record that
-   * may be the last copy stays too, until `mismatches.ts` has asked the owners whether it was
-   * deleted.
+   * True if this record cannot have been deleted without a trace, because no tombstone for it can
+   * have been garbage-collected (*reaped*) yet. An owner that answers without the record then lags,
+   * or has lost it, and the record stays on the screen. That holds in three cases:
    *
-   * A full replica need not judge by time. It is its own source, and reports each record it drops.
+   * - The device has learned the record recently, and has not been away for long since.
+   * - The device still has to hand the record to an owner.
+   * - The record may be the last copy, because its owners are gone. It then stays until
+   *   `mismatches.ts` has asked the new owners whether it was deleted.
+   *
+   * A full replica need not judge by time. It is its own source, and reports each record that it
+   * drops.
    */
   #cannotHaveBeenReaped({ key, learnedMs, record, dropped }: MutableItem): boolean {
     const { protocol, clock } = this.#dependencies.peer.run
@@ -269,6 +274,8 @@ export class WatchedItems {
     mismatchChanged(name, isMismatched)
     const isGone =
       dropsAbsentKeys && !isMismatched && !hasValue(record) && !peer.view.overlay.has(key)
+    // A deleted item keeps its tombstone in memory for the grace period, so that a stale answer
+    // cannot show the value again.
     const forgetAtMs =
       record.siblings.length === 0 ? 0 : item.learnedMs + peer.run.protocol.tombstoneGraceMs
     if (isGone && forgetAtMs <= peer.run.clock.wallMs()) {

@@ -163,7 +163,10 @@ export class WatchedList {
   }
 }
 
-/** The parts of complete spans that lie within `bounds`. Those of two spans are not joined. */
+/**
+ * The parts of complete spans that lie within `bounds`. Parts of two spans are not joined, because
+ * each span was complete at a different moment.
+ */
 function eachWithin(complete: readonly Span[], bounds: readonly Span[]): readonly Span[] {
   return complete.flatMap(span => intersection([span], bounds))
 }

@@ -1,6 +1,7 @@
 /**
- * What watches need of a running peer. They outlive the loss of a storage, so they ask for the
- * parts of the current run each time.
+ * What watches need of a running peer. If the peer's storage is lost, the peer opens it again and
+ * begins a new run, with a new local view. Watches outlive that, so they read `run`, `view` and
+ * `reads` from this object at each use, and do not keep them.
  */
 import type { FollowingPeer } from '../feed/list-feed.ts'
 import type { LocalView } from '../local/local-view.ts'

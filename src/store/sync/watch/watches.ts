@@ -17,15 +17,15 @@ import type { ChangeFlag } from './change-flag.ts'
 import type { KeyPatch, RangePatch } from './patches.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
-/** One stream's place in a watch. */
+/** One reader of a watch. `take` returns its next patch, if anything has changed. */
 interface PatchReader<Patch> {
   readonly changeFlag: ChangeFlag
-  /** The tab's latest barrier number. A patch returns it, to show that the tab has caught up. */
+  /** The number that the reader's tab has last passed to {@link Watches.mark}. */
   mark: number
   take(): Patch | undefined
 }
 
-/** A watch with its readers. It ends with the last of them, or with an error that cannot pass. */
+/** A watch with its readers. It ends with the last of them, or with a permanent error. */
 interface SharedWatch<Watch> {
   readonly watch: Watch
   readonly ended: AbortController
@@ -45,7 +45,7 @@ export class Watches {
   readonly #peer: WatchedPeer
   readonly #keys = new Map<string, SharedWatch<KeyWatch>>()
   readonly #lists = new Map<string, SharedWatch<ListWatch>>()
-  /** By the ids that their callers gave them. */
+  /** The open streams of patches, by the ids that their callers gave them. */
   readonly #streams = new Map<string, Subscription<unknown>>()
 
   constructor(peer: WatchedPeer) {
@@ -115,9 +115,10 @@ export class Watches {
   }
 
   /**
-   * Makes a stream send a patch that carries this `mark`, as a barrier. Every write is in the local
-   * view before it is answered. So the tab that gets the mark back has all writes that were
-   * answered before.
+   * Makes a stream send a patch that carries this `mark`, as a barrier. A tab uses it to learn when
+   * its copy of the data has caught up with its own writes. A write is in the local view before its
+   * call is answered. So the patch that brings the mark back has all writes that were answered
+   * before the tab sent the mark.
    */
   mark(id: string, mark: number): void {
     const { reader } = this.#streams.get(id) ?? {}
