@@ -29,6 +29,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     const row = JSON.parse(await readFile(join(folder, 'rows', name), 'utf8')) as Row
     rows.set(row.path, row)
   }
+  // A crash can leave bytes without a row, and the temporary files (drafts) of atomic writes.
   for (const name of await namesIn(join(folder, 'blobs')))
     if (!names.has(name) && isHash(name)) await deleteIfOld(join(folder, 'blobs', name))
   await deleteOldDrafts(folder)
@@ -78,7 +79,8 @@ async function* chunksOf(
   blob: Blob,
   onProgress?: Upload['onProgress']
 ): AsyncGenerator<Uint8Array> {
-  // A part of an upload is a slice of a file, and Node.js reads a slice of that slice wrongly.
+  // The blob of a large upload is already a slice of its file, and Node.js reads a slice of such a
+  // slice wrongly. So a blob of that size is read whole, and cut up in memory.
   const whole = blob.size <= partBytesMax ? new Uint8Array(await blob.arrayBuffer()) : undefined
   for (let start = 0; start < blob.size; start += chunkBytes) {
     yield (

@@ -1,8 +1,9 @@
 /**
  * Resumable downloads. A spool collects the bytes of one file as they arrive. Whenever the download
  * is slow or breaks off, the spool stores them as a *part*, so that the next attempt resumes there,
- * also after a reload. The row of a part is named `PATH@OFFSET`. That row is marked as sent, so an
- * older release, which knows no parts, treats it as a cached file that it may evict.
+ * also after a reload. A part is stored like a file, as a blob with a *row* of metadata, under the
+ * name `PATH@OFFSET`. That row is marked as sent, so an older release, which knows no parts, treats
+ * it as a cached file that it may evict.
  *
  * Bytes move from `#buffered` into `#blobs` when they are *sealed*, and from there into a row when
  * they are saved. A *pinned* part is in use, so the cache does not evict it.

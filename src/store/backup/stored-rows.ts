@@ -1,6 +1,10 @@
 /**
- * Reads a storage for the continuous backup: the rows of each commit for its log *segments*, and a
- * full scan for a snapshot (`README.md`).
+ * Reads a server's storage for its continuous backup (`README.md`), in two ways. `watchCommits`
+ * reports the rows of each commit, which are uploaded in batches called *segments*. `allRows` scans
+ * all rows for a *snapshot*, and `sendBlocks` uploads them.
+ *
+ * Only the kinds of rows in `rowKinds` are backed up. A *large value* is one that has a row of its
+ * own beside its record.
  */
 import { concatBytes, fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { backupBlockBytes, streamObjectBytes } from '../../dynamo/core/limits.ts'

@@ -1,4 +1,7 @@
-/** The object storage of a continuous backup, or of a relay's mailboxes. */
+/**
+ * The interface of a *bucket*, the object storage that holds a server's continuous backup or a
+ * relay's mailboxes, and the settings of such a backup.
+ */
 import { isStoreError, type StoreError } from '../../dynamo/core/errors.ts'
 
 /** A bucket of S3, or a folder. Its errors say what to do. */
@@ -43,7 +46,10 @@ export const fullS3Codes: RegExp = /Full|Quota/
 export interface StreamTimes {
   /** A commit that nobody waits for is sent after this time. */
   readonly delayMs: number
-  /** A server that has sent nothing for so long counts as lost. */
+  /**
+   * A server that has sent nothing for this long counts as lost, and another may take over its
+   * backup.
+   */
   readonly takeoverMs: number
   readonly retentionMs: number
 }

@@ -144,7 +144,7 @@ export class Differences {
     const mayDiffer = ({ place, hash }: EntryRef): boolean =>
       hash === undefined || hash !== contents.live.get(place)?.hash
     // The entries are sorted by key. A segment then compresses better, and the device that
-    // downloads it writes each page of its database once.
+    // downloads it writes each page of sorted rows in its database only once.
     const unread = dirty
       .filter(mayDiffer)
       .sort((a, b) => compareBytes(a.key ?? noKey, b.key ?? noKey))

@@ -61,7 +61,8 @@ export async function loneSegment(
   const { summary } = await reader.read(head)
   if (summary.isErased) return undefined
   const digest = listingDigest(names)
-  // The segment only adds: it follows the present listing, keeps all of it, and replaces nothing.
+  // The segment only adds. So the listing that it follows (`previousDigest`) and the listing that
+  // it keeps (`keptDigest`) are the same, and it replaces no segment.
   const header = {
     number: nextSegmentNumber(names),
     previousDigest: digest,

@@ -1,7 +1,11 @@
 /**
- * The *manifest* of a segment, one file of a mailbox, has the *place* (the key's ring position),
- * the hash and the size of each of its entries. A member stores it, and so knows what a mailbox
- * holds without downloading it again.
+ * The stored format of a *manifest*, which is the table of contents of one segment. A *mailbox* is
+ * the encrypted log of a group's data at a relay. Its files are *segments*, and each holds
+ * *entries*, one for each key.
+ *
+ * For each entry, a manifest has its *place* (the key's ring position), its hash and its size, but
+ * not its value. A member stores the manifests, and so knows what a mailbox holds without
+ * downloading it again.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { positionBytes } from '../../../dynamo/core/ring/position.ts'

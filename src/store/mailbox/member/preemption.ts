@@ -30,8 +30,8 @@ export class Preemption {
   readonly #exchange: Exchange
   readonly #differences: Differences
   /**
-   * The changes that were looked at. Each change has a new `EntryRef`, so no large value is read
-   * twice.
+   * The changes that were examined already, so that no large value is read again at each check. A
+   * later change of the same entry has a new `EntryRef`, and is examined anew.
    */
   readonly #examined = new WeakSet<EntryRef>()
   #cancellations = 0

@@ -1,11 +1,13 @@
 /**
- * The write-behind buffer of the cache, with one commit in flight at a time. Repeated changes of a
- * key are written once.
+ * The write-behind buffer of the offline cache (`cached-copies.ts`), which has a row with the last
+ * known record of each key. One commit is in flight at a time. A row's *name* is its key as a
+ * string. Repeated changes of a key are written once.
  *
- * Two kinds of rows make a *claim* about the others. A span mark says that no item of a span of a
- * list is missing, and a cursor says which state of the whole list the items have reached. A page
- * may be closed between any two commits, and no claim may then be on the disk without its items. So
- * a claim is stored with the last of its items, and deleted with the first.
+ * Two kinds of rows make a *claim* about the others. A *span mark* says that no item in an interval
+ * of a list is missing. A *cursor* says up to where the list's change feed has been applied. Ada
+ * may close her tab between any two commits. If a claim were then on the disk without its items,
+ * her list would count as complete although it has holes. So a claim is stored with the last of its
+ * items, and deleted with the first.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { commitBytesMax } from '../../../dynamo/core/limits.ts'
@@ -13,7 +15,10 @@ import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts
 import { keptKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { CacheRow } from './cache-rows.ts'
 
-/** A browser takes the rows of a commit in one step of the main thread. */
+/**
+ * The size of a commit is bounded, because IndexedDB blocks the main thread while it takes a
+ * commit's rows.
+ */
 const commitRowsMax = 1024
 
 type NamedRow = readonly [name: string, row: CacheRow]

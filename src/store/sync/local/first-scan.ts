@@ -1,7 +1,11 @@
 /**
- * A short-lived buffer of the cache's rows, which a start has scanned to build the cache's index.
- * An app shows its lists just then, so the lists take their rows from here, and the disk is not
- * read a second time.
+ * A short-lived buffer that saves reading the offline cache twice at a start. The start scans all
+ * rows of the cache to build its index (`cached-copies.ts`). An app shows its lists just then, and
+ * needs the same rows. So the scan leaves them here for a few seconds, and `stored-view.ts` takes a
+ * list's rows from here instead of from the disk.
+ *
+ * A *name* is a key as a string. Once a row of a list has changed, that list is read from the disk
+ * again.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'

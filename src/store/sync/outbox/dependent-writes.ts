@@ -169,7 +169,7 @@ export class DependentWrites {
   /**
    * Returns true if a dependent write may skip the barrier because the server is full. Say that Ben
    * has filled the server, so that Ada's edit waits for space. Her action that removes Ben must not
-   * wait behind that edit, or neither would ever be sent.
+   * wait behind that edit.
    */
   #mayOvertake(entry: OutboxEntry): boolean {
     const isFull = this.#refusedAsFull !== undefined && isUnsent(this.#entries, this.#refusedAsFull)

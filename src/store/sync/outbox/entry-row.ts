@@ -1,6 +1,7 @@
 /**
- * The stored form of an outbox entry, which is one write of this device (`entry.ts` describes the
- * fields). The row's key is `o` and the entry's sequence number, in big-endian order.
+ * The stored form of an entry of the *outbox*, the device's queue of its own writes. An entry is
+ * one such write, and `entry.ts` and `entry-state.ts` describe the fields. The row's key is `o` and
+ * the entry's sequence number, in big-endian order.
  *
  * An entry that the owners have acknowledged (`held` or `delivered`) has a *receipt*, with the dot
  * and the times of the write. One that is `waiting` or `refused` has none, but a *rank* and a
@@ -122,7 +123,8 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     madeAtMs,
     follows,
     series,
-    // The next run takes a draft for an ordinary write.
+    // A *draft*, the early version of a write that still waits for a read (`drafts.ts`), is stored
+    // as `waiting`. If the page ends, the next run sends it like any write.
     stage: isStoredStage(state.stage) ? state.stage : 'waiting',
     mayBeStoredElsewhere,
     reason,
@@ -167,7 +169,8 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
   if ((stage === 'refused') !== (reason !== undefined)) return undefined
   if (stage === 'waiting' || stage === 'refused') {
     if (dot !== undefined) return undefined
-    // The write is accepted, because its caller has gone with the run that stored it.
+    // A loaded write counts as *accepted*: it must be sent, and cannot fail by rejecting its call,
+    // because that call has ended with the run that stored the write.
     const waiting = new Waiting(true)
     waiting.echo = row.echo
     return reason === undefined ? waiting : new Refused(reason, waiting, row.words)
@@ -177,8 +180,9 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
   receipt.wallMs = row.wallMs
   receipt.clusterMs = row.clusterMs
   receipt.isUnreadRepetition = row.isUnreadRepetition
-  // The acknowledgement of a retry may be for an earlier attempt, whose value may differ in an
-  // update. The row does not always say that it was a retry, so this is assumed for every update.
+  // A retried update may compute another value than its first attempt did, and the owners then
+  // answer with the first attempt's dot. The row does not always say whether the write was such a
+  // retry, so that is assumed for every update.
   receipt.mayBeOfOtherAttempt = row.isUpdate
   return stage === 'held' ? new Held(receipt) : new Delivered(receipt)
 }

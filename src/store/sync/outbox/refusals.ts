@@ -1,6 +1,10 @@
 /**
- * The public form of unsent and refused writes, and the error messages of the outbox. All of it is
- * plain data, so it can be sent to another tab.
+ * Turns the entries of the *outbox*, the device's queue of its own writes, into what an app gets
+ * from `peer.outbox()` and `peer.refused()`. It also has the outbox's error messages.
+ *
+ * A *refused* write is one that the key's owners will not take, and that stays on the device until
+ * the app retries or discards it. The app may be in another tab than the outbox, so what is made
+ * here for those two calls is plain data.
  */
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../../dynamo/core/errors.ts'

@@ -41,7 +41,10 @@ interface SendingPeer {
   mustRun(): void
 }
 
-/** The writes that a caller does not wait for: those of `key`, and all dependent writes. */
+/**
+ * The writes that a caller does not wait for: those of `key`, and with `dependents` all dependent
+ * writes.
+ */
 export interface NotAwaited {
   readonly key: Uint8Array | undefined
   readonly dependents: boolean

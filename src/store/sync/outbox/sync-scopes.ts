@@ -35,8 +35,9 @@ export function scopesOf({ key, list }: CheckedScope): readonly [own: string, ..
 }
 
 /**
- * The scopes between a key's own and the whole peer: that of its list, and for an edit of a Yjs
- * document also those of the document's key.
+ * The scopes between a key's own and the whole peer, which is usually just that of its list. A Yjs
+ * document stores each edit as an item of a hidden list, but the app asks about the document's key.
+ * So such an edit also counts in the scopes of that key.
  */
 export function sharedScopesOf(key: Uint8Array): readonly string[] {
   const list = partsOf(key)?.[0]

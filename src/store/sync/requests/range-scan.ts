@@ -1,5 +1,7 @@
 /**
- * The progress of one range read (`ranges.ts`).
+ * The progress of one range read, which returns one *page* of a list's items. `ranges.ts` may need
+ * several requests to the owners to fill that page, and passes each key that it has read to
+ * `advance`.
  *
  * Invariant: each key of the range is either still within `remaining`, or has been read. A key that
  * has been read is in the page unless it is deleted. So the page may end after any key, and the
@@ -23,7 +25,7 @@ export interface RangeReading extends StoredRange, Pick<Reading, 'from' | 'r' | 
 export type Bounds = Pick<RangeCall, 'from' | 'before'>
 
 /**
- * A scan only moves down this list.
+ * The states of a scan, which passes through them in this order:
  *
  * - `unstarted`: no key has been read.
  * - `partial`: some keys have been read, perhaps only deleted ones, and the page takes more.
@@ -48,7 +50,10 @@ export class RangeScan {
     this.remaining = { from: from && itemKey(list, from), before: to && itemKey(list, to) }
   }
 
-  /** Records the source of an answer that the page relies on. */
+  /**
+   * Records who has given an answer that the page relies on. `from` is `'owners'`, or `'kept'` for
+   * this device's own copy, which may be stale.
+   */
   addSource(from: Reading['from'], replied: readonly string[]): void {
     this.#replied = this.#replied?.filter(peer => replied.includes(peer)) ?? replied
     if (from === 'kept') this.#from = 'kept'

@@ -90,8 +90,8 @@ export function withContext<Result>(
 }
 
 /**
- * What a caller has seen of a record that a page has read straight from the database, before the
- * peer ran.
+ * Returns the causal context for a record that a page has read straight from the database, before
+ * the peer ran. It has the record's vector clock, and the writes that the caller has seen.
  *
  * A value that expires has a creation marker among its writes, its *beginning*, which tells a
  * renewed value from a new one under the same key (`beginning.ts`). If such a value is gone, the

@@ -123,14 +123,17 @@ export class Reads {
   }
 
   /**
-   * The cached copy of the key, if it has writes that the owners' answer lacks. The owners that had
-   * those writes may all be gone, so the copy goes to the new owners, as in a read repair.
-   * Otherwise it returns the `hinted` copy.
+   * Returns the local copy to merge into the owners' answer. That is the cached copy, if it has
+   * writes that the answer lacks, and otherwise the `hinted` copy.
    *
-   * The cached copy replaces `hinted`, because `find` merges the cache with this peer's replica,
-   * where hinted writes are stored. A hinted write can still be missing from this one result, if it
-   * was handed off during the read, or if `find` answers from a watch that lacks it. The write is
-   * not lost: the replica keeps it until an owner has it.
+   * Say that Ada has read a key whose owners were all tabs, and those tabs have since closed for
+   * good. The new owners have never received the key, and her cache has its last copy. So that copy
+   * also goes to the new owners, as in a read repair.
+   *
+   * The cached copy can take the place of `hinted`, because `find` merges the cache with this
+   * peer's replica, where hinted writes are stored. A hinted write can still be missing from this
+   * one result, if it was handed off during the read, or if `find` answers from a watch that lacks
+   * it. The write is not lost: the replica keeps it until an owner has it.
    */
   async lastCopy(
     key: Uint8Array,
@@ -155,7 +158,8 @@ export class Reads {
     received: Answer,
     isQuorumExplicit: boolean
   ): Reading {
-    // The peer may have learned of its absence during the read.
+    // During the read, the peer may have learned that it was away for long. Its hinted copy may
+    // then have been deleted meanwhile, and is left out (see `hintedCopy`).
     const answer =
       received.hintedCopy !== undefined && this.#dependencies.protocol.isClosed
         ? { ...received, hintedCopy: undefined }

@@ -1,7 +1,9 @@
 /**
- * Builds the results of a running peer's calls. Each has a context that is sealed for its key, so
- * that a caller cannot forge one or use it for another. A `Seen` is what such a context holds: the
- * vector clock and the writes that the caller was shown.
+ * Builds the results of gets, ranges, writes and watches, in the tab or process that runs the peer.
+ * Each result has a context, which the caller passes to its next write. The context is *sealed*: it
+ * has a MAC that also covers its key, so that a caller can neither forge one nor use it for another
+ * key. A `Seen` is what such a context holds: the vector clock and the writes that the caller was
+ * shown.
  *
  * The context of a value that expires also has a *creation marker*, which tells a renewed value
  * from a new one under the same key (`dynamo/core/versions/beginning.ts`). `seenByWriter`,
