@@ -394,7 +394,7 @@ export class SyncStates {
   /**
    * The state of one scope is that of its first reason. Without a reason, the outbox is done with
    * the scope. This peer's replica may still have copies that no server has, which `whereCopiesAre`
-   * checks. The keys of presence rooms never count.
+   * checks.
    */
   #state(scope: Scope, saving = this.#savingWrites()): SyncState {
     const [first] = this.#reasons(scope, saving)
