@@ -20,7 +20,11 @@ export interface SegmentHeader {
   readonly keptDigest: string
   /** The numbers of the segments that the relay deletes. */
   readonly replaces: readonly number[]
-  /** True for an append that frees space, and may therefore exceed the quota by a reserve. */
+  /**
+   * True for an append that frees space, such as a compaction. It must be stored before the
+   * segments that it replaces are deleted, so the relay lets it exceed the quota by a small
+   * reserve.
+   */
   readonly usesReserve: boolean
 }
 

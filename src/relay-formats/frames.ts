@@ -9,21 +9,27 @@
  *
  * A mailbox is a log of *segments*. Its *listing* is their names, and its *head* is the newest
  * name.
+ *
+ * An append is a compare-and-swap on the listing, so of two writers at once one loses. Without the
+ * queue, a member on a slow connection could lose every time.
  */
 import { fits, isCount, listOf, optional, parsed, unionOf } from '../dynamo/core/json-shapes.ts'
 import type { AppendResult } from '../dynamo/ports/mailbox.ts'
 import { isSegmentName } from './listing.ts'
 
-/** These texts are fixed, so that a host can answer a heartbeat without waking the relay's code. */
+/**
+ * These texts are fixed, so that Cloudflare can answer a heartbeat without waking the relay's code.
+ */
 export const heartbeat = { ping: 'ping', pong: 'pong' } as const
 /** A frame cannot be cancelled, and holds up those behind it. So larger segments travel by HTTP. */
 export const socketSegmentBytesMax: number = 16 * 1024
 /** Flow control: the bytes of segments that a relay may push before the reader acknowledges them. */
 export const pushWindowBytes: number = 16 * 1024
 /**
- * The segment number of the `proof` in a `queue` frame, by which a member shows that she may write.
- * Real segments are numbered from 1. So a signed segment with this number is never stored, and no
- * reader can have a copy to replay.
+ * Only a member who may write can queue, or a viewer could hold up the writers. So a `queue` frame
+ * has a `proof`, which is a segment that the mailbox's key has signed. It has this number, while
+ * real segments are numbered from 1. So a proof is never stored, and a viewer cannot download one
+ * and pass it off as her own.
  */
 export const proofNumber = 0
 /** No request has this id. An answer with it only tells the head. */

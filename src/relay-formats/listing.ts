@@ -1,9 +1,13 @@
 /**
- * A mailbox's *listing* is the names of its segments, oldest first. A name has the segment's number,
- * 128 bits of its SHA-256 and its size, such as `00000007-9f86d081884c7d659a2feaa0c55ad015-1430`.
+ * Names the segments of a mailbox, in the same way on a device and at a relay. A mailbox is a
+ * group's log at a relay, and a *segment* is one encrypted, signed batch of edits in it.
  *
- * The newest segment, the *head*, signs the digest of the names before it. So one signature
- * authenticates the whole mailbox, and a relay cannot leave a segment out.
+ * A mailbox's *listing* is the names of its segments, oldest first. A name has the segment's
+ * number, 128 bits of its SHA-256 and its size, such as
+ * `00000007-9f86d081884c7d659a2feaa0c55ad015-1430`.
+ *
+ * The signed header of the newest segment, the *head*, has the digest of the names before it. So
+ * one signature authenticates the whole mailbox, and a relay cannot leave a segment out.
  */
 import { toHex, wordAsHex } from '../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../dynamo/core/bytes/codec.ts'

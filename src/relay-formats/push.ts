@@ -1,6 +1,7 @@
 /**
- * Encodes and validates the signed requests by which a device subscribes, unsubscribes and sends a
- * notice. The device and the relay share this format.
+ * Encodes and validates the signed requests for Web Push that a device sends to a relay. It can
+ * subscribe, unsubscribe, or send a *notice*, which is an encrypted message that the relay pushes
+ * to the other devices of its group. The device and the relay share this format.
  * `groups/notices/README.md` describes the route.
  */
 import { fromBase64Url } from '../dynamo/core/bytes/bytes.ts'
@@ -44,7 +45,10 @@ export const pushStatuses = {
 export type PushRefusal = keyof typeof pushStatuses
 
 export const requestBytesMax = 8192
-/** `except` names the sender: up to 64 keys of her person, and her device. */
+/**
+ * `except` names who gets no push. That is the sender's device, and her person under each of the up
+ * to 64 keys that she can have in a group.
+ */
 const exceptMax = 65
 /** Web Push uses keys of the curve P-256, whose public keys are uncompressed points. */
 const publicKeyBytes = 65

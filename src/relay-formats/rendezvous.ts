@@ -20,8 +20,9 @@ export const replacedMessage =
 export const headerBytes = 4
 export const chunkBytesMax: number = 32 * 1024
 /**
- * A sender cuts a circuit's bytes at multiples of this. So a chunk of such a length says that more
- * is on its way, and any other chunk ends a transfer, like a short packet of USB.
+ * A sender splits a circuit's bytes into chunks at multiples of this size. So the receiver of a
+ * chunk of such a length knows that more bytes are on their way, and any other length marks the end
+ * of what the sender had to send. USB marks the end of a transfer in the same way.
  */
 export const cutBytes = 1024
 export const isCut = ({ length }: Uint8Array): boolean => length > 0 && length % cutBytes === 0
@@ -61,8 +62,9 @@ export interface Challenge {
   readonly version: number
   readonly nonce: string
   /**
-   * Says that the relay sizes its chunks for the speed of the link, which it always does. Only pages
-   * of 0.10.0 read it, and without it they wait longer for a dead relay.
+   * Says that the relay sizes its chunks for the speed of the link, so that a long silence means a
+   * dead relay and not a large chunk under way. It always does that. Only pages of 0.10.0 read the
+   * field, and without it they wait longer before they give a relay up.
    */
   readonly isPaced?: unknown
 }

@@ -1,7 +1,12 @@
 /**
- * A request that only a member of a mailbox may make: its payload, followed by an Ed25519 signature.
- * The mailbox's key also signs segments. It signs exactly 32 bytes for a segment, and the text here is
- * always longer, so neither signature can pass for the other.
+ * Signs and verifies the requests to a relay that only a group's members may make, such as the
+ * upload of a file. The relay has no accounts. It knows a group by its mailbox, whose id is a
+ * public key, and members have the private key. A request's body is its payload, followed by an
+ * Ed25519 signature by that key.
+ *
+ * The same key signs the mailbox's *segments*, which are its batches of edits. For a segment it
+ * signs exactly 32 bytes, and the text here is always longer, so neither signature can pass for the
+ * other.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { concatBytes, fromHex, toHex } from '../dynamo/core/bytes/bytes.ts'

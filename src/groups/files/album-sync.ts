@@ -25,11 +25,14 @@ type StatedAlbum = Pick<Album, 'state' | 'declare'>
 
 export interface Needs {
   /**
-   * The names of the files that the group's entries refer to. It is called after the album's version
-   * was read, so the compare-and-swap refuses a list that is older than another member's.
+   * Returns the names of the files that the group's entries refer to. It is called after the
+   * album's version was read. If Ben sends a statement while Ada computes her list, the version
+   * changes, the relay refuses hers (a compare-and-swap), and she computes it again.
    */
   readonly needed: (state: AlbumState) => Promise<readonly string[]>
-  /** The ids of the group's earlier mailboxes, newest first. */
+  /**
+   * The mailboxes of the group's earlier links, newest first. The relay copies from their albums.
+   */
   readonly from: readonly string[]
   readonly wallMs: () => number
 }
@@ -66,8 +69,9 @@ export async function syncAlbum(
 }
 
 /**
- * Says that an erased mailbox needs no file. No member will visit that mailbox again, so the relay
- * deletes the files by itself after the grace.
+ * Tells the relay that the group's mailbox was erased, so that the album needs no file. Usually a
+ * marked file is deleted only by a later statement, but no member will visit this album again. So
+ * this statement has `isErased`, and the relay deletes the files by itself after the grace period.
  */
 export async function eraseAlbum(
   album: StatedAlbum,

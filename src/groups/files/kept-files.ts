@@ -1,7 +1,8 @@
 /**
- * The mark phase of the garbage collection of a group's files. A relay cannot read the entries, so
- * a member sends it a *statement*: the list of files to keep in the group's *album*, which is its
- * file store there. A file that is left out is *released*, and the relay later deletes it.
+ * The mark phase of the garbage collection of a group's files. It runs on a member's device, for
+ * `sweeper.ts`. A relay cannot read the entries, so the member sends it a *statement*: the list of
+ * files to keep in the group's *album*, which is its file store there. A file that is left out is
+ * *released*. The relay *marks* it, and deletes it after a grace period.
  *
  * The app's function `needed` names the files that its entries refer to, but that is not enough.
  * Ada's app is a version behind, and does not know the collection in which Ben has just stored a
@@ -11,8 +12,13 @@
  * 3. the albums' other files, unless there is evidence that their reference has gone
  *    (`releaseTest`).
  *
- * That evidence is in the device's memory (`file-memory.ts`). `relay/albums/README.md` has the
- * rules.
+ * That evidence is in the device's *memory* (`file-memory.ts`), which has two sets. The *named*
+ * files are those that `needed` has once named on this device: if it stops naming one, the
+ * reference was deleted. The *unexplained* files were in an album before this device first looked,
+ * and it has never seen a reference to them: their entries may still be on their way.
+ *
+ * A *history record* is the signed account of one change (`groups/history/`). It keeps the photo of
+ * a deleted entry alive, and `needed` does not know of it. `relay/albums/README.md` has all rules.
  */
 import type { Album } from '../../relay-formats/album-port.ts'
 import { digestOfNames, type AlbumState } from '../../relay-formats/album.ts'
@@ -39,7 +45,10 @@ export interface RelayAlbum {
   readonly album: Album
 }
 
-/** An album that has answered, with its state. */
+/**
+ * An album that has answered. Its `state` has a `digest`, which is a hash of the names of its
+ * unmarked files, and `isDue`, which says that the grace period of a marked file has ended.
+ */
 export interface SeenAlbum extends RelayAlbum {
   readonly state: AlbumState
 }
@@ -123,15 +132,21 @@ function releaseTest(
     return name => !unexplained.has(name)
   }
   // An opaque value may hide a reference, so a file can go only if `needed` once named it, and no
-  // longer does. That proves nothing if the file came from an opaque source which `needed` has not
-  // read this time, as after a return to an older version of the app.
+  // longer does. Even that can mislead. Ada's new app version has named a photo from an encrypted
+  // list, and she then opens an older version, whose `needed` does not read that list. The photo is
+  // no longer named, although its entry exists. So a name counts only if `needed` has again read
+  // each opaque source that it read back then.
   const isUnread = (source: string): boolean =>
     opaqueSources.has(source) && !sourcesOfNeeded.has(source)
   const onceNamed = new Set(filesOf(memory.named.filter(({ sources }) => !sources.some(isUnread))))
   return name => onceNamed.has(name)
 }
 
-/** Returns the files that the albums keep, if all of those are accounted for without a search. */
+/**
+ * The shortcut that spares a sweep the search. Returns the files that the albums keep, if those are
+ * exactly the needed files, or the needed files and those that a recent search has found in history
+ * records. Resolves to `undefined` if a search is necessary.
+ */
 async function unchangedFiles(
   { peer: { replicaId }, changeMemory }: KeptFilesDependencies,
   albums: readonly SeenAlbum[],
@@ -208,9 +223,13 @@ async function contentOf(
   signal: AbortSignal
 ): Promise<AlbumContent> {
   const [listed, last] = await Promise.all([album.names(signal), album.lastStatement(signal)])
-  // An erasure marks every file, and says nothing about the entries.
+  // A statement that erases the album leaves out every file, whether or not an entry refers to it.
+  // So it releases none.
   if (last === undefined || last.isErased === true) return { relay, listed, unreleased: listed }
   const inLastStatement = new Set(last.needed)
+  // The test tries two guesses of the unmarked files: those of the last statement, and those plus
+  // the needed files that were uploaded since. If a guess has the album's digest, each other listed
+  // file is marked.
   const areOthersMarked = [inLastStatement, new Set([...inLastStatement, ...needed])].some(
     known => digestOfNames(listed.filter(name => known.has(name))) === state.digest
   )
@@ -241,6 +260,8 @@ async function remember(
     const inAlbums = contents && new Set(contents.flatMap(namesIn))
     const isStillRemembered = (name: string): boolean =>
       !needed.has(name) && (inAlbums?.has(name) ?? true)
+    // Each call of `needed` is remembered with the sources that it has read. A file that is named
+    // again moves to the newest call, and a file that no album has any more is dropped.
     const named = [
       { files: [...needed], sources: [...sources] },
       ...(before?.named ?? []).map(earlier => ({
@@ -249,7 +270,9 @@ async function remember(
       }))
     ].filter(({ files }) => files.length > 0)
     const everNamed = new Set(filesOf(named))
-    // What an album has at this device's first listing is unexplained, until a reference turns up.
+    // The files that an album has when this device first lists it are unexplained, until a
+    // reference to them turns up. The founder has seen every entry, so nothing is unexplained for
+    // her.
     const firstSeen = (contents ?? [])
       .filter(({ relay }) => !isFounder && before?.relays.includes(relay) !== true)
       .flatMap(namesIn)

@@ -6,6 +6,9 @@
  *
  * A *link* is the group's invite, and each link has its own albums. When the link is replaced, the
  * new albums get the files of the earlier ones, which is a *takeover*.
+ *
+ * A *sweep* is one run of the `Sweeper`. A *mailbox* is the group's log of entries at a relay.
+ * Edits have priority over files, so each part of an upload waits until the mailbox has all edits.
  */
 import { hashOf } from '../../files/chunks.ts'
 import { closedError, diskError, type OpenDevice } from '../../files/device.ts'
@@ -241,8 +244,9 @@ export class RunningFiles {
   /**
    * Waits until the mailbox has this device's edits, so that no upload delays an edit.
    *
-   * With the option `people`, a mailbox syncs only after a check for a newer link. So if Ada has
-   * removed Ben, no photo goes to the album of the old link, which he can still read.
+   * This wait also protects the photo. With the option `people`, a mailbox counts as synced only
+   * after the device has checked that its link is the newest. So if Ada has removed Ben while this
+   * device was offline, no photo goes to the album of the old link, which Ben can still read.
    */
   async #waitForEdits(signal: AbortSignal): Promise<void> {
     const group = this.#dependencies.peer.group()
@@ -307,7 +311,10 @@ export class RunningFiles {
     return { isSafe: missing.length === 0, missing }
   }
 
-  /** The link, with the takeovers that have ended since the peer got it. */
+  /**
+   * Returns `#link` with `isPending` brought up to date. `#link` is a snapshot, and only the
+   * sweeper knows whether the takeover has ended since.
+   */
   #currentLink(): FilesLink {
     const earlierLinks = this.#link.earlierLinks.map(link => ({
       ...link,
@@ -378,8 +385,8 @@ export class RunningFiles {
 }
 
 /**
- * True if no edit is waiting for the network. A full mailbox takes no edit, so a file would wait
- * for it in vain.
+ * True if no edit is waiting for the network. A mailbox that has used up its quota (`'full'`)
+ * counts too: it takes no edit, so a file that waited for the edits would never leave.
  */
 const hasSentEdits = ({ mailbox, isInMailbox }: GroupState): boolean =>
   mailbox === 'full' || (mailbox === 'synced' && isInMailbox === true)

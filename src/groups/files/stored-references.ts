@@ -1,8 +1,11 @@
 /**
- * Searches all stored values of a group for references to files, as a conservative garbage
- * collector does: whatever looks like a reference counts as one. The search needs no schema, so
- * Ada's old version of the app also finds the photos in a collection that only Ben's newer version
- * knows.
+ * Searches all stored values of a group for references to files, so that the garbage collection
+ * (`kept-files.ts`) deletes no file that an entry refers to. It works like a conservative garbage
+ * collector: whatever looks like a reference counts as one.
+ *
+ * The app lists its references by a function `needed`, but that function knows only the app's own
+ * version. This search needs no schema, so Ada's old version of the app also finds the photos in a
+ * collection that only Ben's newer version knows.
  *
  * A *source* is a list, or a key that is in no list. Its name here is its bytes in hexadecimal. A
  * *record* is an item of a signed history (`groups/history/`), which may refer to the photo of a
@@ -38,7 +41,7 @@ export interface StoredReferences {
 
 const sourceOfKey = (key: Uint8Array): string => toHex(partsOf(key)?.[0] ?? key)
 
-/** The sources that a logged function has read. */
+/** Returns the sources that `needed` has read, from the log of its reads. */
 export const sourcesIn = ({ keys, lists }: ReadLog): ReadonlySet<string> =>
   new Set([...keys.map(sourceOfKey), ...lists.map(list => toHex(list))])
 

@@ -1,10 +1,16 @@
 /**
- * Schedules the *sweeps* of a group's files. A sweep tells each relay which files the entries need
- * (`album-sync.ts`). The relay answers with the files that it lacks, and this device uploads those
- * again if it has their bytes, or carries them over from another relay of the group.
+ * Schedules and runs the *sweeps* of a group's files, on a member's device. A sweep does two jobs.
+ * It tells each relay which files the entries need, so that the relay can delete the others
+ * (`album-sync.ts`). And it repairs losses: the relay answers with the needed files that it lacks,
+ * and this device *carries* those over from another relay, by a download and an upload, or uploads
+ * its own copies.
  *
- * An *album* is the group's file store at one relay, under one invite link. After the link is
- * replaced, a *takeover* is pending until the new albums have the files of the earlier ones.
+ * An *album* is the group's file store at one relay, under one invite link. When Ada removes Ben,
+ * the group gets a new link, whose albums are empty. A *takeover* is then pending until the new
+ * albums have the needed files of the earlier ones.
+ *
+ * A sweep runs only while this device has read the whole *mailbox*, the group's log of entries at a
+ * relay. Otherwise it could give up a photo whose entry it has not fetched yet.
  */
 import type { FileInternals } from '../../files/files.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -44,7 +50,9 @@ const notCarried = "Some of the group's files have not reached each of its relay
 export interface SweeperDependencies extends KeptFilesDependencies {
   readonly invite: Invite
   readonly earlierLinks: readonly EarlierLink[]
+  /** Opens this device's own files: its upload queue and its cache. */
   readonly internals: () => Promise<FileInternals>
+  /** Is called when the pending takeover has ended. */
   readonly onTakenOver: () => Promise<void>
   /** Is told the relays that lack no file which another relay has. */
   readonly onCarried: (relays: readonly string[]) => Promise<void>
@@ -80,6 +88,7 @@ export async function askAlbums(
   return { seen: (await Promise.all(albums.map(ask))).flat(), failures }
 }
 
+/** A mailbox that has used up its quota (`'full'`) takes no edit, but has been read whole. */
 const hasAllEntries = ({ mailbox, firstSync }: GroupState): boolean =>
   firstSync === 'complete' && (mailbox === 'synced' || mailbox === 'full')
 
@@ -103,9 +112,10 @@ export class Sweeper {
   }
 
   /**
-   * Makes later sweeps also fetch missing files from the earlier albums at this relay, even if the
-   * group's record says that their takeover has ended. A record that release 0.9.0 has written can
-   * say so too early, and nothing in the record shows that.
+   * Makes later sweeps also fetch missing files from the earlier links' albums at the relays that
+   * `isOld` picks. `checkSwitchOff` calls it before such a relay is switched off. It applies even
+   * if the device has stored that the takeover has ended, because release 0.9.0 could store that
+   * too early, and nothing shows whether it did.
    */
   carryFrom(isOld: (relay: string) => boolean): void {
     this.#formerAlbums = this.#dependencies.earlierLinks
@@ -192,6 +202,9 @@ export class Sweeper {
     const { files } = await internals()
     for (const file of files.uploads().snapshot().unsent)
       if (file.refusal !== undefined) await files.retry(file)
+    // Two things can go wrong. `failures` are the albums that could not be swept at all. A
+    // `carryError` means that an album was swept, but a file of another album has not reached it.
+    // Either one leaves a pending takeover for the next sweep.
     const failures = results.flatMap(result =>
       result.status === 'rejected' && !keepsNoFiles(result.reason) ? [result.reason as unknown] : []
     )
@@ -203,6 +216,7 @@ export class Sweeper {
     if (carryError !== undefined || failures.length > 0) throw carryError ?? failures[0]
     await onCarried(invite.relays)
     if (!this.#isTakeoverPending || swept.length === 0) return
+    // The takeover is complete, so the albums of the links that this device erases can go.
     for (const link of earlierLinks)
       if (link.isPending && link.isErased) await this.#erase(link.invite)
     await onTakenOver()
@@ -244,7 +258,9 @@ export class Sweeper {
     }
     const from = earlierLinks.map(link => mailboxKeys(link.invite.secret, link.invite.cluster).id)
     const missing = await syncAlbum(target.album, { needed, from, wallMs: Date.now }, signal)
-    // A former relay may be gone for good, which matters only while it may have a needed file.
+    // An earlier link's relay that does not answer may be gone for good. That is an error only if
+    // it may have a needed file: some file is missing here, or the list of needed files is
+    // incomplete.
     const failures = missing.length > 0 || mayLackNames ? [...unreachableErrors] : []
     if (missing.length === 0) return failures
     const former =

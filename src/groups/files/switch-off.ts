@@ -70,7 +70,9 @@ export async function missingFiles(
       askAlbums(oldAlbums, signal),
       askAlbums(otherAlbums, signal)
     ])
-    // A replaced album has no say in what is needed: it still lists files that were dropped since.
+    // The albums help to decide what is needed, since a listed file is kept when in doubt. An
+    // earlier link's album whose files were copied already is left out. It still lists the photos
+    // that were deleted since, and those would count as missing at the new relay.
     const liveAlbums = [...atOld.seen, ...atOthers.seen].filter(
       ({ album }) => !replacedAlbums.has(album)
     )

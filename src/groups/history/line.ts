@@ -1,5 +1,6 @@
 /**
- * Turns a verified history record into a *line*, which is the public form that a page shows.
+ * Turns a verified history *record*, which is the signed account of one change of an entry
+ * (`record.ts`), into a *line*, which is the public form that a page shows.
  *
  * A signature proves who wrote a record, and not that its values fit the collection's data type.
  * Ben can sign a record whose `title` is an object, and Ada's page, which expects a text, would
@@ -24,7 +25,10 @@ export function lineOf(list: RecordedList, id: string, body: RecordBody): Signed
   ) as SignedLine
 }
 
-/** True for a `record()` type, which always has all its fields. A map's keys come and go. */
+/**
+ * True for the data type `record()`, a struct that always has all its fields. It has nothing to do
+ * with a history record. The keys of a map, in contrast, come and go.
+ */
 export const hasFixedFields = (type: DataType<unknown>): boolean => type.fallbackOf !== undefined
 
 /** Returns the values before and after the change, or `undefined` if a page must not get them. */
@@ -34,13 +38,15 @@ function valuesOf(
 ): Partial<Difference> | undefined {
   if (type === 'deleted') {
     const value = list.valueOfState(utf8(state))
-    // A restore writes the whole state, so the line names its fields, whatever the record claims.
+    // The record of a delete has the entry's whole CRDT state, and a restore writes all of it back.
+    // So the line names the fields of that state, and not those that the signer has listed.
     return value === undefined
       ? undefined
       : { before: value, fields: differenceOf({ before: value }).fields }
   }
-  // An empty `fields` stands for a value without fields. With two objects it is a lie: the line
-  // would announce no change, and its restore would overwrite every field.
+  // An empty `fields` means that the value has no fields, as a text or a number has none. If
+  // `before` and `after` are objects all the same, the record is forged: its line would show no
+  // changed field, but restoring it would overwrite every field.
   if (type === 'edited' && fields.length === 0 && fieldsOf(before) && fieldsOf(after))
     return undefined
   // The record is of an older version of the app. An edit's record has only the changed fields, but
@@ -65,7 +71,8 @@ function fitted(type: DataType<unknown>, fields: readonly string[], value: unkno
   const named = new Set(fields)
   const isStoredWhole = type.typeOf === undefined
   if (isStoredWhole) {
-    // A register can only be checked as a whole, so its default supplies the unchanged fields.
+    // The type `register()` stores an object in one piece, and can only check a whole value. So the
+    // type's default value supplies the fields that have not changed.
     asStored(type, Object.fromEntries([...(fieldsOf(type.read(emptyNode)) ?? []), ...given]))
     return Object.fromEntries([...given].filter(([field]) => named.has(field)))
   }

@@ -1,10 +1,13 @@
 /**
- * Turns a query of a history (`queries.ts`) into a live value.
+ * Turns a query of a collection's history (`queries.ts`) into a live value, such as the list of
+ * recent changes on a page. A history consists of signed *records*, one for each change of an
+ * entry.
  *
- * Each `Answer` says what it was computed from: a range of history records, and some entries. Those
- * are watched, and the query runs again when one of them changes. Only one query runs at a time,
- * and the changes that arrive meanwhile share the next run. A new watch reports at once, so a
- * change between an answer and the start of its watch is not missed.
+ * Each `Answer` of a query says what it was computed from: a range of records, and some entries.
+ * Those are watched, and the query runs again when one of them changes. Only one query runs at a
+ * time (`isAsking`). A change that arrives meanwhile sets `isStale`, which causes one further run.
+ * A new watch always reports its first state, and so causes a run too. That catches a change
+ * between an answer and the start of its watch.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'

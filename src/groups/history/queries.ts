@@ -1,9 +1,10 @@
 /**
- * The three queries of a list's history. Each scans the signed *records* of changes, newest first
- * (`reader.ts`).
+ * The three queries of a list's history. A history has a signed *record* for each change of an
+ * entry, and each query scans those records, newest first (`reader.ts`).
  * - `readLines` gives the changes. A *line* is a verified record, as a page gets it.
- * - `readBin` gives the last delete of each entry that is still deleted.
- * - `readUnconfirmed` names the fields of an entry whose present value nobody has signed.
+ * - `readBin` gives the *bin*: the last delete of each entry that is still deleted.
+ * - `readUnconfirmed` names the fields of an entry whose present value nobody has signed. Any
+ *   member can change an entry without leaving a record, and this is how a page can show that.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { SignedLine } from '../api/history.ts'
@@ -80,8 +81,9 @@ export async function readBin(
  * restores it, and then moves it to another list. A move leaves no record, so Ada's delete is still
  * the last one. But the bin must not offer it, or a restore would double the milk.
  *
- * A later add alone proves nothing: if the author's clock was ahead, the original add sorts after
- * the delete too. So the entry's adds must also outnumber its deletes.
+ * Records are ordered by their writers' clocks, so an add that sorts after the delete does not
+ * prove a restore. If Cy first added the milk with a clock that was ahead, that original add sorts
+ * after Ada's delete too. So the entry's adds must also outnumber its deletes.
  */
 async function wasUndone(reader: Reader, list: RecordedList, deleted: Verified): Promise<boolean> {
   const range = { order: 'entry', entry: deleted.body.entry } as const

@@ -1,9 +1,12 @@
 /**
- * Writes the history of one peer: a signed *record* for each change of an entry (`record.ts`).
+ * Writes the history of one peer: a signed *record* for each change of an entry (`record.ts`). The
+ * wrapper that `groups.history.keep` returns passes each write through this class.
  *
- * Signing is asynchronous, and an edit must show at once. So the change is made by the collection's
- * ordinary call, which this class only observes. The record follows, and the app's call waits for
- * both. `README.md` says why they are not one batch.
+ * A change and its record are two writes. Signing is asynchronous, and a change that waited for its
+ * signature would not show at once, and could be overtaken by the user's next change. So the change
+ * is made by the collection's ordinary call, which this class only observes. The record follows,
+ * and the app's call waits for both. Only the record of a delete is written earlier, because the
+ * *bin*, the list of deleted entries, restores the entry from it.
  *
  * Typing is debounced. Ada types "oat " before "milk", which is four writes, and one *burst*. The
  * first keystroke is recorded like any edit, so the earlier text is safe if her page closes. The
@@ -94,16 +97,17 @@ export class Recorder {
     let change: Change | undefined
     let recordOfDelete: Promise<string | undefined> | undefined
     const forget = (): void => void (change && this.#unrecorded.delete(change))
-    // A write may be computed several times, and its last difference counts. But a put may be
-    // computed again on top of the value that it has already shown on this device. It then finds no
-    // difference, and the earlier difference stays.
+    // The collection may compute one write several times, as when another write came in between.
+    // The last computed difference is the one to record. There is one exception: a put shows on
+    // this device at once, and may then be computed again on top of its own value. That finds no
+    // difference, so the earlier difference stays.
     const observe: EntryCheck = observed => {
       const latest = recordOfDelete === undefined ? this.#changeOf(list, observed) : undefined
       if (latest === undefined) return
       forget()
       change = latest
       // After a delete, its record is the only copy of the entry. So that record is written at
-      // once, and is withdrawn below if the delete fails.
+      // once. If the delete fails, the `catch` below deletes the record again.
       if (latest.type === 'deleted') recordOfDelete = this.#store(list, latest)
       else this.#unrecorded.set(latest, nameOf(list, latest.entry))
     }
@@ -126,8 +130,11 @@ export class Recorder {
   }
 
   /**
-   * Records one write of a batch or of `clear`. The caller makes the write, shows it to the
-   * result's `observe`, and reports a failure. `outcome` settles when the whole batch has.
+   * Records one write that is a *part* of a batch or of `clear`. Unlike `record`, this does not run
+   * the write. The caller makes it, passes the entry's old siblings and its new value to the
+   * returned `observe`, and reports a failure to the app. `outcome` settles when the whole batch
+   * has. The record of an edit is stored only after that, once the semaphore `#parts` has a free
+   * slot.
    */
   recordPart(list: RecordedList, id: string, outcome: Promise<unknown>): Recording {
     let observeWrite: Recording['observe'] | undefined

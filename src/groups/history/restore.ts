@@ -92,6 +92,7 @@ function withEarlierFields(
   if (isSameValue(earlier, present)) throw new NothingToRestore()
   const value = validated(options.schema, earlier, () => present, type)
   mustKeepSources(type, store, options.version ?? 1, value)
+  // The id ends in a hash of the record, so Ada's and Ben's undo of this line get the same actor.
   const actorOfUndo = `<${id.slice(-12)}`
   return edited(type, store, store.version, value, writer, after => ({
     ...after,
@@ -113,7 +114,10 @@ function countedBy(actor: string, before: DotNode, after: DotNode): DotNode {
   })
 }
 
-/** Brings a counter to `sum` by a new count of `actor` alone. Is `undefined` if it has that sum. */
+/**
+ * Brings a counter to `sum` by changing only the count of `actor`. A counter holds one count for
+ * each actor, and its value is their sum. Returns `undefined` if it has that sum already.
+ */
 function counterWithSum(actor: string, { values }: DotNode, sum: number): DotNode | undefined {
   if (sum === sumOf(values)) return undefined
   const sequence = (values.find(count => count[ACTOR] === actor)?.[COUNTER] ?? 0) + 1

@@ -1,12 +1,16 @@
 /**
  * Keeps a group's files on an *always-on copy*, which is a server that has joined the group by its
- * link. The copy does not know the app's entries. So it downloads whatever the group's *albums*,
- * its file stores at the relays, list, and puts back what a relay loses.
+ * link. The copy does not know the app's entries, and so cannot tell which files they refer to. It
+ * downloads whatever the group's *albums*, its file stores at the relays, list, and puts back what
+ * a relay loses.
  *
  * It learns what may go from *statements*, which are lists of the needed files that a member has
  * signed. Ada deletes a photo, and her next statement omits it. The copy deletes its own file only
  * if a statement at least `graceMs` later still omits it, so that neither one mistake nor a
- * dishonest relay can empty it. The copy's folder has each file under its name, and `album.json`.
+ * dishonest relay can empty the copy.
+ *
+ * Each invite link has its own albums, which are named by the id of the link's *mailbox*, its log
+ * of entries. The copy's folder has each file under its name, and `album.json` for its own notes.
  */
 import { readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -101,9 +105,11 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
 }
 
 /**
- * Asks the album of a new link to copy the needed files from the albums of the `earlier` mailboxes,
- * which saves their upload. The date 0 makes this statement older than every file, so no always-on
- * copy deletes a file because of it.
+ * Asks the empty album of a new link to copy the needed files from the albums of the `earlier`
+ * mailboxes, which saves their upload. That takes a statement, and this copy cannot know whether
+ * its list is complete. So the statement gets the date 0. An always-on copy heeds a statement only
+ * for the files that are older than it (`#applyStatement`), so none deletes a file because of this
+ * one.
  */
 async function requestTakeover(
   album: Album,
@@ -205,7 +211,9 @@ export class AlbumCopy {
       // and the copy would then only download the file again.
       if (isDue && !stillListed.has(name)) await rm(file, { force: true })
       else if (sinceMs !== undefined) unneededSinceMs[name] = sinceMs
-      // A statement says nothing of a file that came after it, and a relay may replay an old one.
+      // The grace period begins only if the statement is newer than the file. Ada's statement of
+      // Monday says nothing about Ben's photo of Tuesday, and a relay may serve an old statement
+      // again.
       else if (wallMs > (await stat(file)).mtimeMs) unneededSinceMs[name] = wallMs
     }
     const records = { format: 1, mailboxes, unneededSinceMs } as const

@@ -14,6 +14,9 @@
  *
  * The `host` is the platform: its storage, its relays, and `during`, which runs a group's peer for
  * the time of a callback.
+ *
+ * A group *has roles* once its roster has format 2. Before that it has one owner, and only members
+ * besides her. A person has a key pair in each group, whose public half is her id there.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { relaysMax } from '../../dynamo/core/limits.ts'
@@ -117,8 +120,8 @@ export class DevicePerson {
   prepareStart(group: KnownGroup): PeerStart {
     if (group.invite.roster === undefined) return { options: {}, started: () => undefined }
     const gate = new RosterGate(this.#host, group)
-    // The check of the roster starts now, while the peer's code loads. A failure leaves the gate
-    // closed.
+    // The check of the roster starts now, while the peer's code loads. If it fails, the gate stays
+    // closed, and the peer does not sync.
     gate.pass().catch(() => undefined)
     return {
       options: { [networkGate]: gate },
@@ -129,7 +132,8 @@ export class DevicePerson {
           .pass()
           .then(
             () => sendEarlyCard(this.#host, group, peer.peerId),
-            // The peer reports a closed gate, and writes its own card.
+            // The roster could not be checked. The peer reports that error, and writes its own card
+            // later.
             () => undefined
           )
           .catch((error: unknown) => this.#warnOfCard(peer, error))
@@ -159,8 +163,9 @@ export class DevicePerson {
   }
 
   /**
-   * Follows the rosters of a group that is not open. Resolves to true if the group's peer must run,
-   * to move data, to erase a mailbox or to announce a new name.
+   * Checks the roster of a group that no tab has open, for `groups.sync()`, and does the work that
+   * needs no peer. Resolves to true if the group's peer must run: to merge or erase the data of a
+   * replaced link, to replace the keys that a former owner still knows, or to announce a new name.
    */
   async needsPeer(id: string): Promise<boolean> {
     const { group } = await checkRoster(this.#host, id)
@@ -168,7 +173,8 @@ export class DevicePerson {
     if (isOwner(group) && invitationEntriesIn(rosterOf(group)).some(isOpen))
       await this.#admitGuests(group)
     if (awaitedKey(group) !== undefined) await this.#pursueLockout(id)
-    // Either step above may have changed the link, and has then run the peer already.
+    // Admitting a guest or granting a lockout may have changed the link. Such a change has run the
+    // peer already.
     if ((await groupWithId(this.#host, id)).invite.cluster !== group.invite.cluster) return false
     if (storagesToMerge(group).length > 0 || linksToErase(group).length > 0) return true
     if (isReadOnly(group.invite)) return false
@@ -229,8 +235,10 @@ export class DevicePerson {
   }
 
   /**
-   * Stores tombstones for a group that this device is about to forget, so that no keyring brings
-   * the group back. Her private keys go with the group, and the person keeps only their ids.
+   * Remembers a group that this device is about to *forget*, which means to delete it. Otherwise
+   * the next sync of the keyring would bring the group back. `forgotten` gets the group's ids on
+   * this device, and `declined` the public halves of the person's keys. The private keys are
+   * deleted with the group.
    */
   async markForgotten(id: string): Promise<void> {
     const group = await groupWithId(this.#host, id)
@@ -288,7 +296,8 @@ export class DevicePerson {
       await host.person.update(person => withLinkedKeyring(person, address, keyring))
       await finishMove(host)
     }
-    // Opening the link asks for all groups of the keyring, also those that this device has forgotten.
+    // Whoever opens a device link wants all groups of the keyring, also those that this device has
+    // once forgotten. So the list `declined`, which keeps those away, is emptied.
     await this.#keyringSyncs.run(async () => {
       const { keyrings } = await host.person.update(person => ({
         ...person,
@@ -296,7 +305,8 @@ export class DevicePerson {
         synced: undefined
       }))
       const joined = keyrings.find(({ id }) => id === address.id) ?? address
-      // The sync does not wait for a slow relay, which may be the only one that has the keyring.
+      // `syncKeyring` goes on without a slow relay, which may be the only one that has the keyring.
+      // So the keyring that was read above is merged in first.
       if (keyring !== undefined) await mergeIntoDevice(host, joined, keyring)
       await syncKeyring(host, 'always')
     })
@@ -401,7 +411,13 @@ export class DevicePerson {
     return admitGuests({ host: this.#host, group, change }, 'open')
   }
 
-  /** Watches the roster while the peer runs, and resumes the cleanup of earlier changes. */
+  /**
+   * Starts all that runs beside a group's peer:
+   * - watching the roster for a new link;
+   * - dropping the saved edits from before a removal that have reached the group after all;
+   * - once the roster is checked, the work on lockouts and invitations, and an owner's duties;
+   * - the cleanup after earlier changes of the link (`rosters/link-cleanup.ts`).
+   */
   #startBackgroundWork(group: KnownGroup, peer: Peer, gate: RosterGate): void {
     const host = this.#host
     const stopped = new AbortController()
@@ -410,8 +426,9 @@ export class DevicePerson {
       (message: string) =>
       (error: unknown): void =>
         host.warn(message, error)
-    // If a roster moves the group to a new link, `during` starts a peer for that link. That start
-    // moves the data, which stops this peer.
+    // If a roster gives the group a new link, `during` starts a peer for that link, and keeps it
+    // running until the new link's mailbox has the data. The peer of the old link does not go on
+    // under that link.
     gate
       .watch(stopped.signal)
       .then(hasMoved => hasMoved && host.during(group.id, next => hasUploaded(host, next)))
@@ -420,8 +437,8 @@ export class DevicePerson {
       dropArrivedEditsWhenSynced(host, group.id, peer).catch(
         warning('unsent edits are not checked')
       )
-    // If a change of the roster has started this peer, that change does the owner's work and the
-    // cleanup by itself.
+    // An owner's change, such as a removal, runs a peer of its own, and may be the caller here.
+    // That change does the owner's work and the cleanup by itself, so both are skipped below.
     const isChanging = this.#changes.pending(group.id) > 0
     const afterCheck = async (): Promise<void> => {
       if (stopped.signal.aborted) return
@@ -475,7 +492,9 @@ export class DevicePerson {
     const { name } = person
     const shared = { name, device: peer.peerId, link: linkIdOf(invite) }
     const cards = ownCards(group, shared, farewellsIn(group, person))
-    // A storage that was emptied has a new replica id, and may have lost unsent cards.
+    // `announced` is what this device has last written. While it is unchanged, no card is written
+    // again. It includes the replica id, because a storage that was emptied has a new one, and may
+    // have lost its cards before they were sent.
     const announced = { name, replicaId: peer.replicaId, cards: JSON.stringify(cards) }
     // With the option `history`, `keep` signs and writes the cards. `announced` leaves the
     // signatures out, or a tab with that option and a tab without it would keep rewriting each

@@ -35,14 +35,17 @@ import { linkIdOf, peopleIn } from './formats/roster.ts'
 /** True while this device cannot tell that its person would stay if the link changed. */
 export function isJoining(group: KnownGroup): boolean {
   const { keys, link } = membershipOf(group)
-  // An invited guest has missed a change of the link, and waits for an owner to list her.
+  // This guest has claimed an invitation just as the link changed, and so has the old link. She
+  // waits until an owner adds her to the *roster*, the signed list of those who get the new one.
   if (link.isAwaited) return true
   if (isReadOnly(group.invite) || link.isRemoved || isOwner(group)) return false
   const listed = peopleIn(rosterOf(group))
   if (keys.some(({ id }) => listed.includes(id))) return false
   if (link.card !== undefined) return link.card === 'unsent'
-  // The record has no `card` if the device wrote its card while its person was not joining, or if
-  // release 0.9.0 wrote the record. Such a card is sent like any other edit.
+  // `link.card` says whether the card has reached a mailbox, and `link.announced` that the device
+  // has written one. A written card has no `link.card` if its person was not joining at the time,
+  // or if release 0.9.0 wrote it. She does not count as joining then, and the card is sent like any
+  // other edit.
   return link.announced === undefined
 }
 
@@ -86,7 +89,8 @@ export async function sendEarlyCard(
   const [group, person] = await Promise.all([groupWithId(host, started.id), host.person.read()])
   const shared = { name: person.name, device, link: linkIdOf(invite) }
   const cards = ownCards(group, shared, farewellsIn(group, person))
-  // A card with `sameAs` only links a further id of the person to her main card.
+  // A person with several keys has a card for each. Only her main card, which has no `sameAs`, is
+  // sent early.
   const card = cards.find(({ sameAs }) => sameAs === undefined)
   if (card === undefined || !isNeededBy(group)) return
   const keys = mailboxKeys(invite.secret, invite.cluster)

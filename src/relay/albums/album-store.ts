@@ -1,11 +1,17 @@
 /**
  * Opens and maintains all *albums* of a Node.js relay. An album holds one group's encrypted files
- * (`album.ts`). The albums lie in the same bucket as the mailboxes, and share their *claim*, which
- * fences off older relay processes (`mailboxes/claim.ts`). The store has no timer, so its host
- * calls `maintain`.
+ * (`album.ts`). The albums lie in the same *bucket*, a folder or S3, as the mailboxes with the
+ * groups' edits. The store has no timer, so the relay calls `maintain` every minute.
  *
- * A *head* is the object with an album's latest record. The *ledger* counts the albums' bytes
- * against their quotas, and a *neighbour* is another album, from which one may borrow files.
+ * Only one relay process may write a bucket. Each process takes a *claim* on it, with a higher
+ * number (*epoch*) than the process before, and that fences the older process off
+ * (`mailboxes/claim.ts`). The albums use the mailboxes' claim as their `Fence`. All that is in
+ * memory belongs to one claim, and lives in an `AlbumCatalog`. `AlbumStore` replaces that catalog
+ * when the claim changes.
+ *
+ * A *head* is the object in the bucket that lists an album's files. The *ledger* counts the albums'
+ * bytes against their quotas. A *neighbour* is another album, whose stored files an album may share
+ * in place of a copy.
  */
 import { wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256, type HashFunction } from '../../dynamo/core/bytes/hash.ts'
@@ -109,9 +115,10 @@ class AlbumCatalog {
   readonly #albums = new Map<string, OpenAlbum>()
   #loading: Promise<void> | undefined
   /**
-   * The lowest epoch for new *stamps*, which order the objects in the bucket (`objects.ts`). A
-   * bucket may have lost its claims and kept its albums, and new stamps must still sort after the
-   * stored stamps.
+   * The lowest epoch for new *stamps*. A stamp is the id of an object in the bucket. It begins with
+   * the epoch, and the head with the highest stamp counts (`objects.ts`). If a bucket loses its
+   * claims and keeps its albums, the epochs begin anew, and each new head would lose against an old
+   * one. So stamps use an epoch above all that the stored heads have.
    */
   #epochMin = 0
 
@@ -162,7 +169,10 @@ class AlbumCatalog {
     await Promise.all(Array.from(this.#albums.values(), ({ album }) => album.settled()))
   }
 
-  /** Lists all albums. A head's name has its payer and its size, so no object needs to be read. */
+  /**
+   * Lists all albums, and enters them in the ledger. A head's name has the album's size and the
+   * address whose quota it counts against, so no object needs to be read.
+   */
   async #scan(): Promise<void> {
     const headsById = new Map<string, Head[]>()
     for (const shard of shards)

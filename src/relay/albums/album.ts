@@ -1,14 +1,17 @@
 /**
- * One *album*, which holds a group's encrypted files at a relay. The routes of both hosts call this
- * class. A mutex runs its changes one at a time, and a call that is refused rejects. `README.md`
- * has the rules.
- *
+ * One *album*, which holds a group's encrypted files at a relay. The HTTP routes call this class,
+ * on Node.js and on Cloudflare. A mutex runs its changes one at a time, and a call that is refused
+ * rejects. `README.md` has the rules.
  * - The album's *record* lists its files and its unfinished uploads (`record.ts`).
  * - A *statement* is a member's signed list of the files that her group needs. Any other file is
- * *marked*, and is deleted after a grace period. A statement may also *erase* the album: its link
- * was replaced, so it needs no file.
+ *   *marked*, and is deleted after a grace period. A statement may also *erase* the album: its link
+ *   was replaced, so it needs no file.
  * - A group with a new link gets a new album, which *borrows* the files of the old one instead of
- * copying them. The album that stores a file's bytes is that file's *home* (`sharing.ts`).
+ *   copying them. The album that stores a file's bytes is that file's *home* (`sharing.ts`).
+ *
+ * An album has the same id as its group's mailbox, and lives only as long as that does. The
+ * `AlbumHost` is the runtime's side: the *bucket* that stores the objects, and the *ledger* that
+ * keeps the quotas of all albums.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -49,7 +52,8 @@ import { Uploads, withoutIdleUploads } from './uploads.ts'
 const orphanMsMax = 7 * dayMs
 
 /**
- * The state that each visit asks for. It stays in memory, so a visit costs no call to the bucket.
+ * What each visit of a member asks for. It stays in memory, so a visit costs no call to the bucket.
+ * `stamp` names the version of the record that it was computed from.
  */
 interface Summary {
   readonly stamp: string | undefined
@@ -111,8 +115,9 @@ export class Album implements Neighbour {
     const { files } = await this.#recordAt(statement.version)
     const needed = [...neededBy(statement)]
     const lacking = new Set(needed.filter(name => !files.has(name)))
-    // Borrowing takes the mutexes of other albums, so it runs outside this album's mutex. The
-    // version is therefore checked again inside.
+    // Borrowing takes the mutexes of other albums. Two albums that borrow from each other would
+    // deadlock if each held its own meanwhile, so it runs outside this album's mutex. Another
+    // statement may come in between, so the version is checked again inside.
     const loans = await borrow(this.#id, lacking, statement.from, this.#host)
     return this.#changes.run(async () => {
       await this.#stored.sweepAfterFailure()
@@ -120,7 +125,8 @@ export class Album implements Neighbour {
       const before = withoutIdleUploads(await this.#recordAt(statement.version), wallMs)
       const record = {
         ...afterStatement(before, statement, loans.homes, limits, wallMs),
-        // The version hashes the time too, so that an emptied relay never gives a version twice.
+        // The version hashes the time too. Otherwise a relay that has lost its data would give the
+        // same versions again, and the old statements that name them could be replayed.
         version: toHex(sha256(encodeUtf8(`${wallMs} ${toHex(sha256(body))}`))).slice(0, 32),
         statement: { stamp: fence.nextStamp(), bytes: body.length },
         orphanedMs: undefined
@@ -151,8 +157,9 @@ export class Album implements Neighbour {
   }
 
   /**
-   * Resolves to a function that gives up to 1 MiB at a time, and `undefined` at the end. A damaged
-   * file is dropped, so that a member puts it back.
+   * Resolves to a function that gives up to 1 MiB at a time, and `undefined` at the end. If the
+   * bytes turn out to be damaged, the album stops listing the file. The next statement then learns
+   * that it is missing, and a member who has it uploads it again.
    */
   async read(name: string, offset: number): Promise<() => Promise<Uint8Array | undefined>> {
     checkOffset(name, offset)
@@ -212,12 +219,15 @@ export class Album implements Neighbour {
       const files = filtered(record.files, (_, each) => each !== name)
       await this.#stored.commit({ ...record, files })
       this.#host.count('lost', 1)
-      // A disk seldom loses only one file.
+      // A disk seldom loses only one file, so `sweep` looks for further files that lack a chunk.
       await this.#stored.sweep()
     })
   }
 
-  /** Deletes what has expired, and finds lost files and garbage. A host calls it every few days. */
+  /**
+   * Deletes what has expired, and finds lost files and garbage. The relay calls it daily on
+   * Node.js, and weekly on Cloudflare.
+   */
   async maintain(): Promise<void> {
     const hasMailbox = await this.#host.hasMailbox(this.#id)
     await this.#commitRemoval(record => this.#withoutExpired(record, hasMailbox))

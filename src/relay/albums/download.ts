@@ -1,7 +1,10 @@
 /**
- * Reads a file of an album chunk by chunk, and checks it on the way against the hash in its name.
- * `home` is the album that stores the bytes. The reader is a closure and not a generator, because a
- * suspended generator keeps its last chunk in memory, and hundreds of downloads may be waiting.
+ * Reads a file of an *album*, which is a group's file store at a relay, chunk by chunk. A file's
+ * name has its hash, so the bytes are checked against that name on the way. Albums can share a
+ * file, and `home` is the one that stores its bytes.
+ *
+ * The reader is a closure and not a generator, because a suspended generator keeps its last chunk
+ * in memory, and hundreds of downloads may be waiting.
  */
 import type { HashFunction } from '../../dynamo/core/bytes/hash.ts'
 import { hashedChunkBytes } from '../../relay-formats/album.ts'

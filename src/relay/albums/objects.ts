@@ -16,8 +16,10 @@ export const dataPrefix = (id: string): string => `files/data/${id}/`
 export const partsPrefix = (id: string): string => `files/parts/${id}/`
 
 /**
- * The fields in the name of a *head*, which is the object that has an album's record. The head with
- * the highest stamp is the commit record. Its name also has the album's payer and size.
+ * The fields in the name of a *head*, which is an object with one version of an album's record. The
+ * head with the highest stamp is the current one. Its name also has the album's size and its
+ * *payer*, the address whose quota it counts against, so a listing of the bucket is enough to add
+ * up the quotas.
  */
 export interface Head extends Usage {
   readonly id: string
@@ -37,7 +39,10 @@ export function headsIn(objects: readonly { readonly name: string }[]): Head[] {
   })
 }
 
-/** `kind` is the index of a chunk, or names an object that belongs to the record. */
+/**
+ * Returns the path of a chunk of a file, if `kind` is the chunk's index. `'base'` is the snapshot
+ * with most entries of a large record, and `'statement'` is the members' last list of needed files.
+ */
 export const dataPath = (id: string, stamp: string, kind: number | 'base' | 'statement'): string =>
   `${dataPrefix(id)}${stamp}.${kind}`
 

@@ -1,4 +1,4 @@
-/** Reads the relay's option `files`, for both hosts. */
+/** Reads the relay's option `files`, on Node.js and in a Cloudflare Worker. */
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { limitsOption } from '../limits/policy.ts'
 import type { FileLimits } from './limits.ts'

@@ -1,13 +1,15 @@
 /**
- * The quotas of files. An album's own quota counts the files that it lists, wherever their bytes are.
- * The quotas of an address and of the relay count bytes on the disk, so a borrowed file is nearly free.
+ * The quotas of the files at a relay. An *album* holds one group's files. It *lists* the files that
+ * members can download. Some of those are *borrowed*, which means that another album stores their
+ * bytes, as after the group has got a new link. Some are *marked*: the members' last *statement*,
+ * their list of the needed files, has left them out, and they are deleted after a grace period.
  *
- * An *album* holds one group's files. It *lists* the files that members can download. Some of those
- * are *borrowed*, so another album stores their bytes, and some are *marked* for deletion after a
- * grace period. The album's *payer* is the address for whose quota it counts.
+ * There are three quotas. An album's own quota counts the files that it lists, wherever their bytes
+ * are. The other two count bytes on the disk, so a borrowed file is nearly free: one is for the
+ * whole relay, and one for each IP address. The address that an album counts for is its *payer*.
  *
- * A file's name includes its size. A *statement* is the members' list of the files that they still
- * need. A `Shortage` names the quota that refuses a request.
+ * A file's name includes its size. An album's *record* lists its files (`record.ts`), and a
+ * `Shortage` names the quota that refuses a request.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { bytesOfName, neededFilesMax } from '../../relay-formats/album.ts'
@@ -156,7 +158,8 @@ export function offerFor(
       reason: 'storedBytesMax',
       message: `The relay has filled its ${sizeText(limits.storedBytesMax)} for files. Its operator can raise storedBytesMax of the files.`
     }
-  // Other users behind the same NAT can use up the payer's quota. The writer's address then pays.
+  // An album keeps its payer while that address has space. But other users behind the same NAT can
+  // use up the payer's quota. The album then moves to the address of the present writer.
   const candidates = [held?.payer ?? writer, writer]
   const payer = candidates.find(candidate => fits(candidate, limits.addressStoredBytesMax))
   if (payer !== undefined) return { payer, bytes }

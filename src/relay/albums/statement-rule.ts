@@ -44,9 +44,12 @@ export function afterStatement(
 }
 
 /**
- * Adds the needed files that were borrowed, or that were deleted and are still stored. A group may
- * have been above its quota under the old link, so these files may also use the quota of marked
- * files.
+ * Adds the needed files that another album has lent, and those that this album has deleted but
+ * still stores for a borrower.
+ *
+ * An album may list twice its quota, where the second half is meant for marked files. The files
+ * here may use that half too. Otherwise a group that is above its quota would lose photos by
+ * changing its link.
  */
 function withTakenOver(
   record: AlbumRecord,

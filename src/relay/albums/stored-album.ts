@@ -88,7 +88,8 @@ export class StoredAlbum {
     await this.#sweepingOnFailure(async () => {
       const before = await this.#loaded()
       if (statement !== undefined && record.statement !== undefined) {
-        // A sweep finds only the objects of an album that has a head.
+        // A sweep finds only the objects of an album that has a head. So an empty head is written
+        // first, or a crash after the next write would leave an object that nothing ever deletes.
         if (this.#head === undefined) await this.#writeHead(emptyRecord, usage)
         const path = dataPath(this.#id, record.statement.stamp, 'statement')
         await this.#host.bucket.replace(path, statement)
@@ -129,8 +130,10 @@ export class StoredAlbum {
     const lostFiles = loaded.record.files.size - files.size
     const hasWork = garbage.length > 0 || lostFiles > 0 || this.#staleHeads.length > 0
     if (this.#head !== undefined && hasWork) {
-      // A head whose write has failed may name the garbage, and so may the head of a newer process.
-      // This commit supersedes the first, and rejects if there is a newer process.
+      // The record is committed again before anything is deleted, because another head may still
+      // name what looks like garbage here. A head whose write has failed may have been stored after
+      // all, and would count after a restart. The new head has a higher stamp, and so overrules it.
+      // Or a newer relay process may have taken over and stored files, and then the commit rejects.
       await this.commit({ ...loaded.record, files })
       await bucket.delete(garbage)
       count('lost', lostFiles)
@@ -242,8 +245,8 @@ function stampsOf({ record, base }: Loaded): ReadonlySet<string | undefined> {
 }
 
 /**
- * The entries whose bytes `record` no longer names. A stamp belongs to one name, and passes from
- * that name's upload to its file.
+ * Returns the entries whose bytes `record` no longer names. A finished upload is not among them:
+ * its file has the same name and the same stamp, and so keeps the upload's chunks.
  */
 function goneFrom(
   entries: ReadonlyMap<string, { readonly stamp?: string }>,

@@ -1,9 +1,12 @@
 /**
- * The bytes of one unfinished upload. A file is stored in chunks of 1 MiB. On a slow link a request
- * brings far less, so each *part* is an object of its own until its chunk is complete.
+ * Stores the bytes of one unfinished upload in the relay's bucket, for `uploads.ts`. A file is
+ * stored in chunks of 1 MiB. On a slow link a request brings far less, and an object in a bucket
+ * cannot be appended to. So the bytes of each request are first an object of their own, a *part*.
+ * The parts are joined when their chunk is complete.
  *
- * A file's `name` has its hash and its size. The *stamp* is the upload's unique id, which is in the
- * path of each of its objects.
+ * A file's `name` has its hash and its size. `id` names its *album*, which is the group's file
+ * store at this relay. The *stamp* is the upload's unique id, which is in the path of each of its
+ * objects.
  */
 import { concatBytes, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { HashFunction } from '../../dynamo/core/bytes/hash.ts'

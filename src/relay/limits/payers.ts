@@ -8,9 +8,9 @@ import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 
 /**
- * The hexadecimal digits of a payer. It is part of a stored object's name, and eCryptfs takes file
- * names of up to 143 characters, which leaves six. Objects of the stored layout 1 have twelve
- * digits, and count for the payer with the same first six.
+ * The length of a payer, in hexadecimal digits. A payer is part of a stored object's name. The file
+ * system eCryptfs takes names of up to 143 characters, and the other parts leave six. Objects in an
+ * earlier layout of the bucket (layout 1) have twelve digits, of which the first six count.
  */
 export const payerDigits = 6
 

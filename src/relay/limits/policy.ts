@@ -1,6 +1,6 @@
 /**
- * The options that both hosts share: which origins a relay serves, the limits of its connections
- * and traffic, and the readers that validate such options.
+ * The options that a relay has both on Node.js and in a Cloudflare Worker: which origins a relay
+ * serves, the limits of its connections and traffic, and the readers that validate such options.
  */
 import { addressBytesMax, joinAddressesMax } from '../../dynamo/core/limits.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'

@@ -1,11 +1,17 @@
 /**
- * Reads and changes the mailboxes in a bucket, for as long as this process holds its *claim*, which
- * fences off other relay processes (`claim.ts`). Nobody else changes the bucket meanwhile, so the
- * listings are kept in memory, and a visit that finds nothing new costs no call to the bucket.
+ * Reads and changes the mailboxes of a Node.js relay, for `mailbox-store.ts`. A mailbox is a
+ * group's log of encrypted *segments*, and all mailboxes lie in one *bucket*, a folder or S3.
+ *
+ * A catalog lasts as long as this process holds its *claim*, which fences off other relay processes
+ * (`claim.ts`). Nobody else changes the bucket meanwhile, so the names of all segments are kept in
+ * memory, and a visit that finds nothing new costs no call to the bucket.
  *
  * Each segment is one object, whose *label* has its name and an ascending *stamp*. A mailbox's
- * newest object is its *head*, and writing the head commits an append (`objects.ts`). The head's
- * trailer says which earlier segments stay. The others are *garbage*, and are deleted afterwards.
+ * newest object is its *head*, and writing the head commits an append (`objects.ts`). An append may
+ * replace earlier segments, so the head also says which of them stay. The others are *garbage*, and
+ * are deleted afterwards.
+ *
+ * A mailbox that has lost a segment is emptied. Its members have all the data, and refill it.
  */
 import type { AppendResult } from '../../dynamo/ports/mailbox.ts'
 import type { SegmentHeader } from '../../relay-formats/envelope.ts'
@@ -112,7 +118,9 @@ export class Catalog {
   ): Promise<AppendResult> {
     await this.#touch(id)
     await this.claim.confirmBeforeFirstWrite()
-    // No quota counts garbage, so a bucket that refuses deletes would fill up.
+    // Garbage counts for no quota. If the bucket refuses deletes, appends would fill it without
+    // bound. So once much garbage is left, an append first retries the deletes, and fails if they
+    // do.
     if (this.#garbage.isPilingUp) await this.#garbage.retry()
     return this.#changes.run(id, () => this.#compareAndSwap(id, header, segment, address))
   }
@@ -208,8 +216,9 @@ export class Catalog {
     const head = await this.#recoveries.run(() => this.#intactObject(id, labels.at(-1) ?? ''))
     const committed = head === undefined ? [] : committedLabels(labels, head)
     if (committed.length === 0) return this.#empty(id, 'damaged')
-    // A read-only process only hides the garbage. Any other deletes it, after it has confirmed that
-    // the bucket is still its own.
+    // A process whose claim did not fit into a full bucket may only read, so it just hides the
+    // garbage. Any other process deletes the garbage, after it has confirmed that the bucket is
+    // still its own.
     if (this.claim.isReadOnly) {
       this.#unrecovered.delete(id)
       return this.#setLabels(id, committed)
@@ -231,8 +240,9 @@ export class Catalog {
   }
 
   /**
-   * Removes all segments. A mailbox must be complete or empty, because a reader must not get its
-   * deletes without the values that were written before them.
+   * Removes all segments, also if only one is damaged. A reader of the rest could get a delete
+   * without the values that were written before it. From an empty mailbox she gets nothing wrong,
+   * and she notices that it needs refilling.
    */
   async #empty(id: string, reason: 'damaged' | 'expired'): Promise<void> {
     // An object may be missing because another process has taken over and compacted the mailbox.

@@ -11,6 +11,11 @@
  * | `unwritten`  | the bucket was too full for its claim     | only reads                  |
  * | `lost`       | the bucket was emptied, or has space now  | claims and lists it anew    |
  * | `superseded` | another process has a newer claim         | refuses every call for good |
+ *
+ * The *bucket* is the folder or the S3 bucket with the mailboxes. Two processes meet on it when a
+ * deployment starts the new relay before it stops the old one. Each keeps the mailboxes' listings
+ * in memory. Without the claim, the old process could acknowledge Ada's append after the new one
+ * has listed the bucket, and the new one would never serve it.
  */
 import { equalBytes, wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -117,9 +122,10 @@ export class Claim {
   }
 
   /**
-   * Confirms the claim before the first write, if two processes may have the same epoch. Both would
-   * give the same stamps. A write of the loser, though never acknowledged, could then pass for a
-   * mailbox's newest object in place of the winner's.
+   * Confirms the claim before the first write, if the bucket may have let two processes create the
+   * same epoch. Both would then give the same stamps. The process whose claim was overwritten must
+   * find that out before it writes. Otherwise its object, though never acknowledged, could pass for
+   * a mailbox's newest one in place of an append that the other process has acknowledged.
    */
   async confirmBeforeFirstWrite(): Promise<void> {
     if (this.#isOverwritable && this.#writes === 0) await this.confirm()

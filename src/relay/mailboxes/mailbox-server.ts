@@ -103,7 +103,9 @@ export class MailboxServer {
           throw refusal('malformed')
         if (!isSignedFor(id, segment)) throw refusal('proof')
         const name = segmentName(header.number, segment)
-        // Any reader can repeat the last append, so a repetition is not sent to the subscribers.
+        // Any reader can download the newest segment and append it again, which the storage answers
+        // with `'stored'`. The subscribers are not told of such a repetition, or she could flood
+        // them.
         const isRepeated = (await this.names(id)).at(-1) === name
         const result = await this.#serve(
           storage => storage.append(id, header, segment, address),
@@ -132,8 +134,8 @@ export class MailboxServer {
   }
 
   /**
-   * Finds a segment that was just replaced. An emptied mailbox offers none, because its reader must
-   * notice the loss and refill it.
+   * Finds a segment that was just replaced. If the relay has emptied the mailbox since, it finds
+   * none. The reader must then notice that the mailbox is empty, so that she refills it.
    */
   async #replaced(id: string, name: string): Promise<Uint8Array | undefined> {
     return (await this.has(id)) ? this.#recent.get(id, name) : undefined

@@ -1,7 +1,11 @@
 /**
- * A `MailboxServer` whose storage is a bucket. At first use it *claims* the bucket, which fences
- * off older relay processes (`claim.ts`), and loads the listings into a *catalog* (`catalog.ts`).
- * It does both again if the bucket was emptied. It has no timer, so its host calls `maintain`.
+ * The mailboxes of a Node.js relay: a `MailboxServer` whose storage is a *bucket*, which is a
+ * folder or S3. A mailbox is a group's log of encrypted *segments*.
+ *
+ * At first use, the store *claims* the bucket, which fences off older relay processes (`claim.ts`),
+ * and loads the names of all segments into a *catalog* (`catalog.ts`). It does both again if the
+ * bucket was emptied. If the bucket is too full even for the claim, the store only reads, and
+ * claims again once there is space. It has no timer, so the relay calls `maintain` every minute.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -15,8 +19,10 @@ import { monitored, type MonitoredBucket } from './monitored-bucket.ts'
 import { refusal } from './refusal.ts'
 
 /**
- * Each check lists the bucket's claims, which S3 bills. The interval is half the time for which a
- * member relies on a check of her group's *roster*, the mailbox that would announce a new link.
+ * How often heartbeats make this process check its claim. Each check lists the claims, which S3
+ * bills, so it must be rare. But a superseded process does not see new appends, and its pongs would
+ * tell Ben that his group has no new link. He trusts such an answer for 30 seconds, and the
+ * interval is half of that.
  */
 const claimCheckEveryMs = 15_000
 
@@ -84,9 +90,10 @@ export class MailboxStore extends MailboxServer {
   }
 
   /**
-   * Checks in the background whether another process has claimed the bucket. A socket stays with
-   * this process when a proxy sends all requests to the new one, so heartbeats make this check. No
-   * pong waits for the bucket, and the next pong has the result.
+   * Checks in the background whether another process has claimed the bucket. After a deployment, a
+   * proxy sends all new requests to the new process, but open sockets stay with this one. No append
+   * would tell it that it is superseded, so the sockets' heartbeats make this check. The present
+   * pong does not wait for the bucket. If the claim is gone, the next heartbeat is refused.
    */
   override checkFreshness(): void {
     const nowMs = this.#options.clock.wallMs()
@@ -150,8 +157,10 @@ export class MailboxStore extends MailboxServer {
       if (message !== undefined) warn?.(event, `An upload to a mailbox was refused: "${message}"`)
     })
     const writtenEpoch = await catalog.load()
-    // Each claim has a higher *epoch* than the one before, and segments are stamped with it. If the
-    // bucket has lost its claims and kept its segments, it is claimed again above their epoch.
+    // Each claim has a higher *epoch* than the one before, and of a mailbox's objects the one with
+    // the highest epoch counts as the newest. If the bucket has lost its claims and kept its
+    // segments, this claim may be too low, and new segments would sort before old ones. So the
+    // bucket is claimed again, above the segments' epoch.
     if (writtenEpoch >= claim.epoch) return this.#load(writtenEpoch)
     this.#catalog = catalog
     return catalog

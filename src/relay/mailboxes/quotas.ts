@@ -92,7 +92,8 @@ export function checkQuotas(
       shortage: countShortage(limits, others, paid) ?? byteShortage(limits, others, paid)
     }
   }
-  // Other users behind the same NAT can use up the payer's quota. The writer's address then pays.
+  // A mailbox keeps its payer while that address has space. But other users behind the same NAT can
+  // use up the payer's quota. The mailbox then moves to the address of the present writer.
   const keepsPayer = before.segments > 0 && verdictFor(before.payer).shortage === undefined
   return verdictFor(keepsPayer ? before.payer : after.payer)
 }

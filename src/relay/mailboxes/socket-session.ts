@@ -1,16 +1,19 @@
 /**
- * The relay's end of one mailbox's socket, for any host. It answers a member's requests to list,
- * read and append, and pushes the other members' appends to her. The mailbox's *head* is the name
- * of its newest segment.
+ * The relay's end of one member's WebSocket to a mailbox, which is her group's log of encrypted
+ * *segments*. It answers her requests to list, read and append, and pushes the other members'
+ * appends to her. The mailbox's *head* is the name of its newest segment.
  *
- * Between two frames, the session's state is the mailbox's id, the caller's address, the count of
- * unacknowledged bytes, and the head that the caller was last told. A host that hibernates may
- * forget the last two.
+ * The same class serves on Node.js and on Cloudflare, and the `SocketHost` is what differs. On
+ * Cloudflare, an idle Durable Object *hibernates*: it keeps the socket, and a new session is made
+ * for it later. That session knows only the mailbox's id and the caller's address. It has forgotten
+ * how many pushed bytes are unacknowledged, and which head the caller was last told, and may do
+ * without both.
  *
  * The socket has no frame for a refusal. The relay closes it, and the member repeats her request by
  * HTTP, where she is told the reason.
  *
- * Writers who have lost a race queue for their *turn* to append (`writer-queues.ts`).
+ * An append is a compare-and-swap. Writers who have lost one queue for their *turn* to append
+ * (`writer-queues.ts`).
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -135,8 +138,9 @@ export class SocketSession implements Writer {
   }
 
   /**
-   * A member takes a pong as proof that she knows the head. So the pong waits behind the frames that
-   * are due, and the head is read anew: a bucket that is emptied or restored announces no append.
+   * A member takes a pong as proof that she knows the head. So the pong waits behind the frames
+   * that are due. The head is also read anew, and is sent first if she has not been told it. It can
+   * change without an append, when the relay's storage is emptied or restored.
    */
   #pong(): Promise<void> {
     return this.#outgoing.run(async () => {
@@ -169,7 +173,11 @@ export class SocketSession implements Writer {
     return result
   }
 
-  /** Queues for the writer's turn. The proof keeps a read-only viewer from blocking the writers. */
+  /**
+   * Queues for the writer's turn. The *proof* is a dummy segment with the mailbox's signature,
+   * which a viewer with a read-only link cannot make. Otherwise she could take turns and block the
+   * writers.
+   */
   #joinQueue(encodedProof: string): void {
     const proof = segmentIn(encodedProof)
     if (readEnvelope(proof)?.header.number !== proofNumber || !isSignedFor(this.#id, proof))

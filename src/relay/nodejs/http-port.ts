@@ -23,8 +23,10 @@ export async function openPort(
     { requestTimeout: requestTimeoutMs, connectionsCheckingInterval: requestTimeoutMs },
     listener
   )
-  // The routes of the mailboxes time a body by its progress, and serve many segments on one
-  // connection. The headers keep their timeout, and any other route closes its connection.
+  // Without mailboxes, each connection serves one small request. With mailboxes, a connection
+  // serves many, and an upload on a slow link may take minutes. So the timeout for a whole request
+  // is off, and the mailboxes' routes time a body by its progress. The headers keep their timeout,
+  // and any other route closes its connection.
   if (settings.mailboxes === undefined) server.maxRequestsPerSocket = 1
   else server.requestTimeout = 0
   server.timeout = requestTimeoutMs

@@ -32,7 +32,9 @@ export class SetupWarnings {
   readonly #messagesByKind = new Multimap<string>()
   /**
    * For each address that the limits took for a client, the entry before it in its latest
-   * `X-Forwarded-For`. If that entry changes, the address is probably a further proxy.
+   * `X-Forwarded-For`. Say that a CDN stands in front of the operator's proxy, and is not named.
+   * The header is then `Ada, CDN` for one request and `Ben, CDN` for the next, and both count as
+   * the CDN. So if the entry before an address changes, that address is probably a further proxy.
    */
   readonly #lastClientByHop = new RecentMap<string, string>(rememberedHopsMax)
 

@@ -74,7 +74,9 @@ export async function startRelay(options: RelayOptions = {}): Promise<Relay> {
     }
     await mailboxes?.stop()
   }
-  // A second start by mistake must fail at the port, before it takes the storage from the first.
+  // Starting the mailboxes takes their storage away from any other relay process. So it comes after
+  // the port is open: a second relay that is started by mistake then fails at the port, and leaves
+  // the first one working.
   await mailboxes?.start().catch(async (error: unknown) => {
     await stop()
     throw error

@@ -30,7 +30,10 @@ export interface ConnectionIdentity {
 
 export interface ConnectionHost {
   readonly clock: Clock
-  /** True if the host drops its memory whenever no timer is set, and keeps the sockets open. */
+  /**
+   * True on Cloudflare, where the *host* of the relay is a Durable Object. Whenever no timer is
+   * set, such an object *hibernates*: it drops its memory, and keeps its sockets open.
+   */
   readonly hibernates: boolean
 }
 

@@ -5,6 +5,10 @@
  * A *topic* is derived from a cluster's secret, and the peers that register under it discover each
  * other (`topics.ts`). A *circuit* is a byte stream that the relay forwards between two of them
  * (`circuits.ts`).
+ *
+ * The *host* is the runtime: a Node.js process with one router, or on Cloudflare a Durable Object
+ * for each topic. Such an object *hibernates* while it is idle, which keeps its sockets and drops
+ * its memory. So each connection can give a snapshot, from which `restore` rebuilds the router.
  */
 import { fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { Multimap } from '../../dynamo/core/containers/multimap.ts'
@@ -222,7 +226,9 @@ export class Router {
     const { peer, url, offersWebRtc, topics } = registration
     const vouchers = new Map(topics.map(({ topic, voucher }) => [topic, voucher]))
     const newcomer = { connection, peer, url, offersWebRtc, vouchers }
-    // A phone that has changed its network is back before its old connection has timed out.
+    // A phone that has changed its network is back before its old connection has timed out, so the
+    // new connection replaces the old one. That needs the same signed URL, or a dishonest relay
+    // could register here in the peer's name, and throw it out (see `find` in `topics.ts`).
     const earlier = this.#topics.find(newcomer, peer)
     if (earlier?.url === url) this.#refuse(earlier.connection, 'replaced')
     const limit = this.#topics.exceededBy(newcomer)

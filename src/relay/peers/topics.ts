@@ -31,9 +31,11 @@ export class Topics {
 
   /**
    * Finds the registration of `peer` in a topic of `asker`. If there are several, it prefers the
-   * one with the asker's relay URL, because another may be an impostor's: a dishonest relay can
-   * pass this relay's challenge on to a peer, and register here with the answer. But the peer has
-   * then signed the URL of the dishonest relay.
+   * one with the asker's relay URL, because another may be an impostor's.
+   *
+   * Say that Ben also connects to Eve's relay. Eve can pass this relay's challenge on to him, and
+   * register here in his name with his answer. But Ben signs the URL that he has dialled, so her
+   * registration has the URL of her own relay.
    */
   find(asker: Registrant, peer: PeerId): Registrant | undefined {
     const found = this.#sharingTopic(asker).filter(other => other.peer === peer && other !== asker)

@@ -1,8 +1,8 @@
 /**
- * Answers the Web Push requests of a group's devices, for both hosts: subscribe, unsubscribe and
- * notify. It verifies each request, applies the limits, and updates the *record* of the mailbox's
- * subscribers (`subscribers.ts`). A *notice*, which is a member's encrypted message to the others,
- * goes on to `Deliveries`.
+ * Answers the Web Push requests of a group's devices, on Node.js and on Cloudflare: subscribe,
+ * unsubscribe and notify. It verifies each request, applies the limits, and updates the *record* of
+ * the mailbox's subscribers (`subscribers.ts`). A *notice*, which is a member's encrypted message
+ * to the others, goes on to `Deliveries`.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -43,7 +43,7 @@ export interface PushDependencies {
   readonly storage: PushStorage
   readonly hasMailbox: (id: string) => Promise<boolean>
   readonly clock: Clock
-  /** How long this host can keep a push for another attempt. */
+  /** How long the runtime can keep a push in memory for another attempt. */
   readonly waitMsMax: number
   readonly report: (failure: unknown) => void
 }
@@ -167,14 +167,16 @@ export class PushServer implements PushRoute {
     const newPushes = recipients.filter(each => deliveries.needsNewPush(id, each))
     if (newPushes.length > 0) {
       if (!recipients.some(each => deliveries.hasCapacityFor(each))) return 'backlog'
-      // One token admits a notice for all its recipients. Otherwise a group with more devices than
-      // the limit could never send a notice.
+      // A notice is admitted if the rate limiter has one token left. It then takes a token for each
+      // new push, and may run into debt. If it needed all tokens in advance, a group with more
+      // devices than the limit could never send a notice.
       if (!mailboxPushes.has(id, 1)) return 'mailboxHourlyPushesMax'
       if (!addressPushes.has(address, 1)) return 'addressHourlyPushesMax'
       mailboxPushes.take(id, newPushes.length)
       addressPushes.take(address, newPushes.length)
     }
-    // The request's number is durable before the push, so a replay fails even after a restart.
+    // Each device numbers its requests, and `changed` has this request's number. It is stored
+    // before the push, so that a replay of the request is ignored even after a restart.
     await save(changed)
     for (const recipient of recipients) deliveries.add(id, recipient, request.notice)
     return undefined

@@ -67,7 +67,8 @@ export function subscribed(
     const [, , isGone] = watermarkOf(record.ended, device) ?? []
     return isGone === true ? 'gone' : record
   }
-  // A browser that has forgotten the group and has joined again is a new device with the same endpoint.
+  // A subscription with the same endpoint is replaced too. A browser that has deleted the group and
+  // joined it again has a new device id, and would otherwise get each push twice.
   const others = record.subscribers.filter(
     each => each.device !== device && each.subscription.endpoint !== subscription.endpoint
   )

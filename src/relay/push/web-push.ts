@@ -30,7 +30,10 @@ const answerMsMax = 10_000
 const lifetimeSeconds = 7 * 86_400
 /** RFC 8030 allows 32 characters of base64url. */
 const topicBytes = 24
-/** After twenty pushes with a topic, Google gives a phone only one such push in three minutes. */
+/**
+ * The hosts that get no `topic`, the header by which a push replaces an undelivered one. After
+ * twenty pushes with a topic, Google gives a phone only one such push in three minutes.
+ */
 const hostsWithoutTopic = new Set(['fcm.googleapis.com', 'jmt17.google.com'])
 const refusalBytesMax = 256
 
@@ -73,8 +76,9 @@ async function requestOf(
 ): Promise<RequestInit> {
   const { endpoint, p256dh, auth } = subscription
   const target = { endpoint, expirationTime: null, keys: { p256dh, auth } }
-  // The service keeps only the last push of a topic. With the secret `auth` in the hash, it cannot
-  // tell which devices share a group.
+  // The service keeps only the last undelivered push of a topic, so each group is one topic. The
+  // subscription's secret `auth` is hashed in, which gives each device another topic. Otherwise the
+  // service could tell which devices share a group.
   const topic = toBase64Url(sha256(encodeUtf8(`${auth} ${id}`)).subarray(0, topicBytes))
   return {
     method: 'POST',

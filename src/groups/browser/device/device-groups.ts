@@ -1,14 +1,20 @@
 /**
- * Implements the calls of `dynamesh/groups`, which `groups/api/groups.ts` describes. A browser keeps
- * a record of each group (`group-records.ts`), and runs a group's peer only on demand
- * (`group-peers.ts`).
+ * Implements the calls of `dynamesh/groups`, which `groups/api/groups.ts` describes. `openGroups`
+ * returns a `DeviceGroups`. A browser stores a *record* of each group, with its label and its link
+ * (`group-records.ts`), and runs a group's peer only on demand (`group-peers.ts`).
  *
  * A group is opened by its invite *link*, which holds its secret. To shut somebody out, a member
- * *replaces* the link, and each device then *moves* the group to the new link. A *roster* is the
- * owner's signed announcement of a new link (option `people`).
+ * *replaces* the link, and each device then *moves* the group to the new link. A device learns of
+ * the new link in one of two ways. With the option `people`, it reads a *roster*, which is the
+ * owner's signed announcement of that link. Otherwise its user opens the new link herself.
  *
- * A link's `cluster` identifies it, and its `replaces` names the links that it claims to replace.
- * After a move, a group may have several storages until they are merged (`left-links.ts`).
+ * A link's field `cluster` identifies it, and its field `replaces` names the links that it claims
+ * to replace. Nobody has signed that claim, so `join` asks the user before it moves a group.
+ *
+ * A group's data lies in a *storage*, a database that is named after the link at which this device
+ * first had the group. If Ada has opened both the old and the new link as separate groups, the move
+ * leaves her with a *second storage*. The next start of the peer merges it into the first
+ * (`store/peer/left-links.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -198,9 +204,10 @@ export class DeviceGroups implements InnerGroups {
   }
 
   /**
-   * `useGroupPeer` opens the group again when this name changes. With the option `followLinks`, a
-   * peer outlives a new link, so the name is that of its storage. The storage changes only for a
-   * viewer, and for a removed person who is invited again.
+   * The React hook `useGroupPeer` opens the group again when this name changes. Usually the name is
+   * that of the link, because a peer stops at a new link. With the option `followLinks`, a peer
+   * outlives a new link, so the name is that of its storage. Only two kinds of people get a new
+   * storage: a viewer, at each new link, and a removed person who is invited again.
    */
   peerNameOf(group: Group): string {
     return (this.#followsLinks && this.#storageClusters.get(group)) || group.invite.cluster
@@ -281,7 +288,9 @@ export class DeviceGroups implements InnerGroups {
     const answer: unknown = await confirm(await this.#groupOf(old))
     if (answer !== true) return known
     const moved = await this.#move(old, invite)
-    // A member who has first opened the read-only form of the new link would have the group twice.
+    // Ben may have opened the read-only form of the new link earlier, as a group of its own. He
+    // would then have the group twice, so that read-only copy is forgotten. Without its claims, a
+    // link supersedes nothing but its own read-only form.
     const { replaces: _claims, ...withoutClaims } = invite
     const readOnlyCopy = (await this.#records.read()).find(other =>
       supersedes(withoutClaims, other.invite)
@@ -291,8 +300,9 @@ export class DeviceGroups implements InnerGroups {
   }
 
   /**
-   * Moves a group to another link. The record changes before the storage does, so that whichever tab
-   * next starts the peer finishes the move.
+   * Moves a group to another link. The record changes before the storage does, so that whichever
+   * tab next starts the peer finishes the move after a crash. `adjust` lets the caller change
+   * further fields in the same write.
    */
   async #move(
     old: GroupRecord,
@@ -304,6 +314,10 @@ export class DeviceGroups implements InnerGroups {
       if (hasSameLink(latest, { invite })) return latest
       if (!hasSameLink(latest, old)) throw replacedError()
       const atNewLink = records.find(other => hasSameLink(other, { invite }))
+      // `movingFrom` lists the storages from earlier links. A member takes her data along. A viewer
+      // can send nothing, so her unsent edits are *set aside*: they are saved in the record, and
+      // her old storage is deleted. If the device has a separate record `atNewLink`, that record's
+      // storage is added to the list, for the merge.
       const movingFrom = isReadOnly(invite) ? afterSettingAside(latest) : afterLeaving(latest)
       const arriving = { invite, movingFrom }
       return adjust({
@@ -338,7 +352,8 @@ export class DeviceGroups implements InnerGroups {
 
   #describe(record: GroupRecord, progress: Progress): Group {
     const { id, name, invite, hasNews } = record
-    // A second storage may hold edits, unless its link was read-only.
+    // Edits in a second storage are not sent until it is merged, so they count as unsent. A storage
+    // of a read-only link has no edits.
     const mayHaveUnmovedEdits = !storagesToMerge(record).every(isReadOnly)
     const isSending =
       progress.hasUnsentEdits || record.hasUnsentFiles === true || mayHaveUnmovedEdits
@@ -386,7 +401,8 @@ function recordFor(records: readonly GroupRecord[], invite: Invite): GroupRecord
   const same = records.find(record => hasSameLink(record, { invite }))
   if (same?.invite.relays.join(' ') === invite.relays.join(' ')) return same
   // A group with a roster ignores a link's relays. After his removal, Ben could send Ada the old
-  // link with a relay of his own, which hides from her that the link was replaced.
+  // link with a relay of his own. Her device would look for the roster at his relay, find none, and
+  // go on sharing her edits with him.
   if (same?.invite.roster !== undefined) return same
   // A group without a roster moves to the relays that the link names.
   if (same !== undefined) return { ...same, invite: { ...same.invite, relays: invite.relays } }
@@ -407,11 +423,13 @@ function replacedBy(records: readonly GroupRecord[], invite: Invite): GroupRecor
 }
 
 /**
- * True if the record's link supersedes the link `opened`, so that `join` returns this group.
+ * True if the record's link supersedes the link `opened`, so that `join` returns this group and
+ * does not add `opened` as a new one.
  *
- * Anybody who has had a link can make up its successor. Ben could send such a forgery to the
- * newcomer Ada first, and the real link would then only lead her back to his. So a link's claim to
- * replace another counts only if the user has confirmed it (`hasMoved`).
+ * Anybody who has had a link can make up its successor. Say that Ben sends the newcomer Ada a link
+ * of his own that claims to replace the group's real link, and she opens it first. If that claim
+ * counted, the real link would look outdated, and opening it would only lead her back to Ben's. So
+ * a link's claim counts only if the user has confirmed it (`hasMoved`).
  */
 function makesObsolete(record: GroupRecord, opened: Invite): boolean {
   const { invite, hasMoved } = record

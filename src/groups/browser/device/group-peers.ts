@@ -1,14 +1,22 @@
 /**
- * Starts the peer of a remembered group, and keeps the two in step while the peer runs: the record
- * gets the peer's progress, and the peer gets the record's new link.
+ * Starts the peer of a group that this browser remembers, for `device-groups.ts` and
+ * `group-sync.ts`. While the peer runs, this file reports its progress to the list of groups, and
+ * tells it when the group gets a new invite link.
  *
- * A *record* is what the browser stores of a group, such as its invite link (`group-records.ts`). A
- * group *moves* when its link is replaced. It keeps its storage then. If the device had opened the
- * new link separately before, it has a *second storage*, which is merged into the first.
+ * The terms of this file:
+ * - A *record* is what the browser stores of a group, such as its link (`group-records.ts`).
+ * - A group *moves* when its link is replaced, as after the removal of a member.
+ * - A *storage* is the database with the group's data. A member keeps hers during a move. If she
+ *   had opened the new link as a separate group before, she also has a *second storage*, which is
+ *   merged into the first.
+ * - A *feature* is one of the options `files`, `notifications` and `history` (`features.ts`).
+ * - The *founder* is the device on which the group's data began. Every other device must download
+ *   that data before it shows the group as complete.
  *
- * After a move, each tab brings its own peer to the new link, in `#checkLink`. Another tab may be
- * waiting for that check, so the check must not await anything that needs another tab, or the two
- * would deadlock.
+ * Any tab can write a new link into the record. Each tab then brings its own peer to that link, in
+ * `#checkLink`. A tab that starts at the new link and finds another tab at the old one waits until
+ * that tab has done so. So `#checkLink` must not await anything that needs another tab, or each tab
+ * would wait for the other.
  */
 import type { GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -105,7 +113,8 @@ export class GroupPeers {
       }
     } catch (error) {
       await peer?.stop()
-      // A start fails if a peer of a newer link has got the storage first.
+      // If the link has changed, the failure is expected: another tab has opened the storage under
+      // the newer link first. The start is then repeated below, at that link.
       if (hasSameLink(await this.#latest(record), record)) throw error
     }
     await peer?.stop()
@@ -163,12 +172,16 @@ export class GroupPeers {
   }
 
   #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
-    // If the app has made the link by `createInvite`, all devices join, and none is the founder.
+    // An `invited` peer waits for the founder's data. A link that names an owner (`roster`) was
+    // made by `groups.create`, and so has a founder. If the app has made the link by
+    // `createInvite`, all devices join it, and nobody's data can be waited for.
     const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
       founder: record.isFounder,
       invited: !record.isFounder && hasFounder,
+      // The peer calls this when it finds another tab at a different link. It makes all tabs read
+      // the record again.
       [checkLink]: async () => {
         await this.#list.changed()
         await this.#checkLinks(open => open.record.id === record.id)
@@ -181,9 +194,12 @@ export class GroupPeers {
     return navigator.locks.request(`${this.#records.name}:moving:${id}`, work)
   }
 
-  /** Completes the record after a change of its link, before any peer of the new link runs. */
+  /**
+   * Lets each feature note in the record which links the group has left, before any peer of the new
+   * link runs. `files`, for example, must still fetch the photos from those links.
+   */
   async #completeMove(record: GroupRecord): Promise<GroupRecord> {
-    // Each feature records which links the group has left.
+    // Returns the very same record if no feature has anything to add.
     const completed = (latest: GroupRecord): GroupRecord =>
       this.#features.reduce(
         (updated, feature) => feature.withLeftLinks?.(updated) ?? updated,
@@ -196,7 +212,14 @@ export class GroupPeers {
     return completed(record) === record ? record : write().catch(() => completed(record))
   }
 
-  /** Resolves to the latest record, since a feature may have changed it during the merge. */
+  /**
+   * Merges each second storage into the one that `peer` has opened, and deletes it. A storage with
+   * `setAsideLinks` is not merged, because its edits are from before the user's removal or her
+   * change to a viewer. Those edits are *set aside*: they are saved in the record, so that she can
+   * hand them to an owner.
+   *
+   * Resolves to the latest record, since a feature may have changed it during the merge.
+   */
   async #mergeStorages(record: GroupRecord, peer: Peer): Promise<GroupRecord> {
     if (storagesToMerge(record).length === 0) return record
     return this.#whileMoving(record, async () => {
@@ -237,6 +260,7 @@ export class GroupPeers {
 
   /**
    * If the group has a new link, moves the peer to that link, or stops a peer that cannot follow.
+   * `relinking` is the peer's means of changing its link while it runs.
    */
   async #checkLink(open: OpenGroup): Promise<void> {
     const { peer } = open
@@ -254,7 +278,8 @@ export class GroupPeers {
       left => left.setAsideLinks && left.cluster === storageLinkOf(open.record).cluster
     )
     if (isSetAside) return void peer.stop().catch(() => undefined)
-    // A viewer's storage is not kept. The next start deletes it, which stops her peer.
+    // The group uses another storage from now on, as a viewer does at each new link. Nothing needs
+    // to be done here: the next start deletes the old storage, and that stops this peer.
     if (storageLinkOf(record).cluster !== storageLinkOf(open.record).cluster) return
     const withPeople = this.#people?.prepareStart(record)
     const options = { ...this.#peerOptionsOf(record), ...withPeople?.options }
@@ -295,8 +320,10 @@ export class GroupPeers {
       // A failure to close is ignored here, because the caller of `stop` gets that error.
       this.#stop(peer).catch(() => undefined)
     })
-    // A peer keeps running after the site's data was cleared. The record is then stored again,
-    // because the peer's next edits are useless without the secret.
+    // A peer keeps running on an empty database after the user has cleared the site's data
+    // (`storage:reopened`). The record was cleared too, so it is stored again. Otherwise the next
+    // visit would lack the group's secret, and could not open the edits that follow. After
+    // `storage:forgotten` the user wants the group gone, so a missing record stays missing.
     peer.addEventListener('storage:reopened', () => void this.#onEmptied(open.record, open.record))
     peer.addEventListener('storage:forgotten', () => void this.#onEmptied(open.record, undefined))
   }

@@ -1,7 +1,11 @@
 /**
- * A browser remembers its groups in one IndexedDB database, which has a record with the invite of
- * each group. A group's data is in a database of its own, which keeps its name when the
- * group gets a new link (`store/peer/left-links.ts`).
+ * Stores the list of the groups that a browser remembers. One IndexedDB database has a *record* for
+ * each group, with its label and its invite *link*, which holds the group's secret. All tabs of the
+ * site share that database.
+ *
+ * A group's data is in a database of its own, its *storage*. When a member replaces the link, the
+ * group *moves*: its record gets the new link, and the storage keeps the name of the link at which
+ * it began (`store/peer/left-links.ts`). A *mailbox* is the group's log of edits at a relay.
  */
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
@@ -121,9 +125,12 @@ export class GroupRecords {
   }
 
   /**
-   * Stores a record in the form that `groupFrom` has given it. If a *move* to a new link was left
-   * half done, this tab thereby takes that move over. Call it only under the group's lock for
-   * moves, so that no other tab is in the middle of one (see `movingFromOnDisk`).
+   * Writes a record back unchanged, but in today's stored form. That matters for a move that
+   * release 0.9.0 has left half done: reading converts its `movingFrom` (`groupFrom`), and an
+   * ordinary write does not store that conversion (`movingFromOnDisk`). The copy of the array below
+   * makes this write store it, so this tab takes the move over.
+   *
+   * Call it only under the group's lock for moves, so that no other tab is in the middle of one.
    */
   rewrite(id: string): Promise<GroupRecord> {
     return this.write(records => {

@@ -1,9 +1,10 @@
 /**
  * Finds out with one request to each relay whether running a group's peer would move any data.
+ * `groups.sync()` asks that for each group, because starting all their peers would be slow.
  *
- * A mailbox's *listing* names its segments at the relay, and the device's *checkpoint* names the
- * segments that the device has read. If the two agree, and the relay has all edits of this device,
- * `groups.sync()` need not start the peer.
+ * A group's *mailbox* at a relay is a log of encrypted *segments*. The mailbox's *listing* names
+ * the segments that the relay has, and the device's *checkpoint* names those that the device has
+ * read. If the two agree, and the relay has all edits of this device, the peer need not start.
  */
 import { httpMailbox } from '../../../adapters/mailbox/http-mailbox.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
@@ -49,7 +50,9 @@ export async function checkMailboxes(
   const results = await Promise.allSettled(checks)
   const answers = results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
   const ranked: readonly MailboxCheck[] = ['different', 'same', 'erased']
-  // Without any answer, all checks have rejected, and the race passes an error on.
+  // One relay that differs is enough to run the peer, and the group counts as erased only if no
+  // relay says otherwise. If no relay has answered, all checks have rejected, and `race` throws one
+  // of their errors.
   return ranked.find(answer => answers.includes(answer)) ?? Promise.race(checks)
 }
 

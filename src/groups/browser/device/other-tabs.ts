@@ -14,8 +14,10 @@ import { pause } from '../../../store/support/pause.ts'
 const answerMsMax = 2000
 
 /**
- * Tabs greet each other with their release's version. A tab answers a `hello` with an older version
- * than its own, and keeps its peer (`election.ts`). So the oldest version works as a ping.
+ * The tabs that share a peer greet each other with the version of their release, so that the newest
+ * release runs the peer (`election.ts`). The running tab answers a `hello` with an older version
+ * than its own, and keeps its peer. So a `hello` with the oldest possible version always gets an
+ * answer and changes nothing, which makes it a ping.
  */
 const ping = { type: 'hello', version: '0.0.0' } as const
 

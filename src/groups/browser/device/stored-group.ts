@@ -45,8 +45,10 @@ export async function storedProgress(
   rows: StoredRows = readOnlyRows(databaseOf(records, record))
 ): Promise<StoredProgress> {
   try {
-    // The outbox is read before the dirty bits. A write sets those bits before it leaves the
-    // outbox, so this order misses no write.
+    // An edit first lies in the outbox. Before it leaves the outbox, the peer sets two stored
+    // *dirty bits*: one says that the other members lack an edit, and one that the relay's mailbox
+    // does. So the outbox is read first. In the other order, an edit could move between the two
+    // reads, and neither would show it.
     const isInOutbox = await hasUnsentEntries(rows, refusalReasons)
     const [unshared, syncedBytes, awaited, clusterLabel] = await rows.read([
       unsharedKey,
@@ -54,9 +56,9 @@ export async function storedProgress(
       awaitedKey,
       metaKey('cluster')
     ])
-    // Two dirty bits say whether the other members, and whether the relay's mailbox, lack an edit.
-    // If the group has a new invite link, and the storage is still labelled with the old one, the
-    // bits are about the old link. They are then read from an empty row, which counts as all dirty.
+    // The storage's *label* names the invite link that it was last opened with. If the group has
+    // got a new link since, the dirty bits are about the members and the mailbox of the old link.
+    // They are then read from an empty row, which counts as all dirty.
     const hasOldLabel =
       clusterLabel && !textOf(clusterLabel)?.includes(JSON.stringify(record.invite.cluster))
     const dirty = dirtyBitsOf(hasOldLabel ? new Uint8Array(0) : unshared)

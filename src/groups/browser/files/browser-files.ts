@@ -1,15 +1,18 @@
 /**
- * Implements the option `files` of `openGroups`. It starts a `RunningFiles`
- * (`groups/files`) beside each group's peer, and keeps the files' state in the group's
- * stored *record*. `../device/features.ts` says when each hook is called.
+ * Implements the option `files` of `openGroups`. It starts a `RunningFiles` (`groups/files`) beside
+ * each group's peer, and keeps the files' state in the group's *record*, the row that the browser
+ * stores for each group. `../device/features.ts` says when each hook is called.
  *
- * An *album* holds a group's files at one relay, under one invite link. When the group gets a new
- * link, the new album *takes over* the files of the earlier albums. Between two relays, a device
- * *carries* the files, by a download and an upload.
+ * An *album* holds a group's files at one relay, under one invite link. When Ada removes Ben, the
+ * group gets a new link, whose album is empty. That album then *takes over* the files of the albums
+ * of the *left links*, which are the links that the group has replaced. Until then, the record
+ * lists those links as pending in `earlierLinks`. Relays do not talk to each other, so between two
+ * relays a device *carries* the files, by a download and an upload.
  *
- * A *left link* is one that the group has replaced. The *memory* is the stored list of the files
- * whose references this device has seen. Both it and the files' storage are named after the link
- * under which the group's storage was made (`storageLinkOf`).
+ * On this device, a group's files are in two databases. A `Device` has the files themselves, both
+ * unsent and cached. The *memory* lists the files whose references this device has seen, which the
+ * garbage collection needs (`groups/files/file-memory.ts`). Both are named after the link at which
+ * this device first had the group (`storageLinkOf`), so they stay in use under a new link.
  */
 import { openBrowserDevice } from '../../../files/browser-device.ts'
 import { diskError, type Device } from '../../../files/device.ts'
@@ -165,8 +168,9 @@ class BrowserFiles implements FeatureHooks {
     )
     await deleteMemory(this.#memoryOf(old))
     await this.#change(record, latest => ({
-      // A viewer's link is not among the left links, since her storage is not kept. So
-      // `withLeftLinks` would miss it, and it is added here.
+      // The new album must take over the files of `old` too. `withLeftLinks` sees to that for a
+      // member. But it knows only the links of a storage that is kept, and a viewer's storage is
+      // deleted at each new link. So a read-only `old` is added here.
       ...(isReadOnly(old) && withEarlierLinks(latest, [old])),
       ...(hasUnsent && { hasUnsentFiles: true })
     }))
@@ -214,8 +218,10 @@ class BrowserFiles implements FeatureHooks {
         ...link,
         invite: inviteOf(link.invite)
       })),
-      // A device that has replaced the link counts as the new link's founder, although it may not
-      // have had the whole group. So it is no founder here.
+      // A founder may release any file without a reference, since she has seen each entry of the
+      // group from its start. The record also calls a device the founder if it has made a
+      // replacement link (`hasMoved`). Such a device may have missed entries of the old link, so it
+      // is no founder here.
       isFounder: record.isFounder && record.hasMoved !== true,
       onCarried: relays => this.#saveCarriedRelays(record, relays),
       onTakenOver: () => this.#saveTakenOver(record)
@@ -233,7 +239,8 @@ class BrowserFiles implements FeatureHooks {
 
   #saveTakenOver(record: GroupRecord): Promise<void> {
     return this.#change(record, latest => {
-      // The album of a still newer link has taken nothing over yet.
+      // The link has changed again since this takeover began. The album of that newer link has
+      // taken nothing over yet, so the earlier links must stay pending.
       if (!hasSameLink(latest, record)) return undefined
       const earlierLinks = (latest.earlierLinks ?? []).map(link => ({ ...link, isPending: false }))
       return { earlierLinks }

@@ -1,11 +1,14 @@
 /**
- * Implements the option `notifications` of `openGroups`. `groups/api/notifications.ts` describes its
- * calls, and `groups/notices/README.md` has the design. A *notice* is an encrypted message that a
- * member sends to the group's other devices by Web Push, through a relay.
+ * Implements the option `notifications` of `openGroups`. `groups/api/notifications.ts` describes
+ * its calls, and `groups/notices/README.md` has the design. A *notice* is an encrypted message that
+ * a member sends to the group's other devices by Web Push, through a relay.
  *
- * A call stores what the user wants in the group's `Entry`, which is a row in IndexedDB.
- * `Subscriptions` and `NoticeOutbox` then tell the relays, and a `PeerCompanion` retries that work
- * while the group's peer runs.
+ * Each call must work offline. So it only stores what the user wants in the group's `Entry`, which
+ * is a row in IndexedDB, and two classes then tell the relays. `NoticeOutbox` sends the waiting
+ * notice. `Subscriptions` *renews* a group: it subscribes or unsubscribes at each relay, as the
+ * entry says. A `PeerCompanion` retries both while the group's peer runs.
+ *
+ * The public methods are the hooks of `../device/features.ts`, which says when each is called.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Notice, Notifications, NotificationsState } from '../../api/notifications.ts'
@@ -53,8 +56,9 @@ class BrowserNotifications implements FeatureHooks {
   readonly #dependencies: FeatureDependencies
   readonly #services: CompanionDependencies
   readonly #companions = new WeakMap<Peer, PeerCompanion>()
-  /** The keys of `#states` and `#repeatedWallMs` are the ids of groups. */
+  /** The live state of each group's switch, by the group's id. */
   readonly #states = new Map<string, Live<NotificationsState | undefined>>()
+  /** When `needsPeer` last sent each group's subscription to all relays, by the group's id. */
   readonly #repeatedWallMs = new Map<string, number>()
   /**
    * The groups whose last call was `subscribe`. That call waits for the user's permission, and must
@@ -86,6 +90,10 @@ class BrowserNotifications implements FeatureHooks {
     this.#companions.get(peer)?.relinked()
   }
 
+  /**
+   * `groups.sync()` calls this for each group. A subscription needs no peer, so it is renewed right
+   * here. Only a waiting notice needs the peer, which must first send the edits that it announces.
+   */
   async needsPeer({ id }: GroupRecord): Promise<boolean> {
     const { subscriptions, outbox } = this.#services
     const wallMs = realEnvironment.wallMs()

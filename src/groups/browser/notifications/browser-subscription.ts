@@ -1,8 +1,11 @@
 /**
- * Manages the browser's one push subscription, which all groups and relays share. A subscription
- * accepts only one VAPID key, which is the key with which a sender signs its pushes, and a
- * browser's groups may use several relays. So the browser makes that key itself, and each relay
- * gets the key together with the subscription.
+ * Manages the browser's push subscription. A service worker can have only one, so all groups and
+ * all relays share it.
+ *
+ * In Web Push, a subscription accepts only the pushes that are signed with one *VAPID key*, which
+ * is normally the key of the app's server. But Ada's two groups may use relays of different
+ * operators, and both must reach her. So the browser makes the key pair itself, and gives it to
+ * each relay together with the subscription.
  */
 import { resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'

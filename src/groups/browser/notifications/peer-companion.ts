@@ -1,8 +1,12 @@
 /**
  * Does a group's push work in the background, for as long as the group's peer runs in this tab. It
- * watches the peer's *mailboxes*, which are the group's logs at its relays. Once a mailbox has all
- * edits of this device, it sends the waiting *notice* (a push message to the other members), and
- * sends this device's push subscription to the relays again. Both tasks are retried with backoff.
+ * has two tasks, and retries each with backoff:
+ * - It *sends* the waiting *notice*, which is a push message to the other members.
+ * - It *renews* this device's push subscription, which means that it sends it to the relays again.
+ *
+ * Both wait until a *mailbox*, the group's log of edits at a relay, has all edits of this device. A
+ * notice must wait so that Ben does not tap it before Ada's edit can be fetched. A subscription
+ * must wait because a relay keeps it only beside a mailbox that exists.
  */
 import type { GroupState } from '../../../store/api/group.ts'
 import type { Peer } from '../../../store/api/peer.ts'
@@ -83,8 +87,8 @@ export class PeerCompanion {
     this.#isReady = mailbox === 'synced' && isInMailbox === true
     this.#relays = this.#workingRelays()
     if (this.#isReady && !wasReady) void this.#sending.run()
-    // A relay that comes back may have been restored from a backup, so it needs the subscription
-    // again.
+    // No relay works just now. One that comes back may have been restored from a backup without the
+    // subscription, so the last renewal is forgotten, and the next sync renews again.
     if (this.#relays.length === 0) this.#renewedRelays = ''
     // The renewal waits for the sync, since a new mailbox exists only then.
     if (this.#isReady) this.#renewIfDue(wasReady)

@@ -125,7 +125,8 @@ class BrowserPeople implements PeopleHooks {
       options,
       started: peer => {
         started(peer)
-        // A peer that has followed its group to a new link needs only a card for that link.
+        // `started` is called a second time for a peer that has followed its group to a new link.
+        // Its live list of people exists already, so it only needs to write a card under that link.
         if (this.#peopleByPeer.has(peer)) return void this.announce(record.id, peer)
         this.#peopleByPeer.set(peer, livePeople(this.host, this.#onChange, peer))
         void this.#keepAnnounced(record.id, peer)
@@ -197,10 +198,13 @@ class BrowserPeople implements PeopleHooks {
   }
 
   /**
-   * Writes this device's cards, and writes them again whenever the person or the storage changes. A
-   * write needs the peer's engine, which starts after the page has shown its stored rows. So the
-   * first card waits until the engine knows the group, and does not delay those rows. A newcomer
-   * sends a card without the engine meanwhile (`groups/people/joining.ts`).
+   * Writes this device's cards, and writes them again whenever the user's name or keys change, or
+   * the peer's storage was emptied.
+   *
+   * A write would load the peer's engine at once, and that would delay the stored rows which the
+   * page shows first. So the first card waits until the engine has started by itself (`isKnown`). A
+   * newcomer cannot wait that long, and sends a card without the engine
+   * (`groups/people/joining.ts`).
    */
   async #keepAnnounced(id: string, peer: Peer): Promise<void> {
     const stopped = new AbortController()

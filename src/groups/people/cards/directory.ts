@@ -1,6 +1,5 @@
 /**
  * Works out who is in a group, from two sources.
- *
  * - The *roster* is the owner's signed announcement of the group's current invite link, and lists
  *   the people who were given that link (`../formats/roster.ts`). Roles come from it alone.
  * - The *directory* is a list in the group's own data. Under each link, each device writes a *card*
@@ -14,6 +13,10 @@
  * Two more rules keep a person from being listed twice. If she has several keys, their cards point
  * to one *main id* by `sameAs`. If she has left and rejoined under a new key, her card retires the
  * old id by a signed *farewell* (`../keys/farewell.ts`).
+ *
+ * A group begins with one owner and no roles. Once it has *roles* (owner, member and viewer), its
+ * roster has format 2, and several rules here are stricter. `withRoles` is that roster, if there is
+ * one. `directoryOf` decides who is a member, and `peopleOf` adds the names that a page shows.
  */
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople, Person } from '../../api/people.ts'
@@ -120,9 +123,10 @@ export async function writeCard(peer: Peer, card: Card): Promise<void> {
 }
 
 /**
- * Copies the roster's people into the directory after a handover. Ada has handed the group to Ben,
- * and a newcomer looks for the roster under Ben's key. Until Ben's next visit there is none, and
- * the newcomer shows this copy.
+ * Copies the roster's people into the directory after a handover. Ada hands the group to Ben by a
+ * roster that she signs, and that lies under her key. A newcomer knows only the new link, which
+ * names Ben, and so looks for a roster under his key. Until Ben's next visit there is none, so the
+ * newcomer's page shows this copy.
  */
 export async function writeRosterCopy(peer: Peer, group: KnownGroup): Promise<void> {
   const { roster, signer } = membershipOf(group).link
@@ -169,8 +173,9 @@ export function peopleOf(
   const { cards, memberIds, people, mainIdOf } = directoryOf(group, entries)
   const ownIds = idsOf(membershipOf(group).keys)
   const withRoles = rosterWithRolesOf(group)
-  // Old edits may be by a person's further keys. Without roles, the cards of all links map those
-  // keys to her main id.
+  // An old edit may name a key of Ben's that is not his main id, and must still show his name. In a
+  // group without roles, the `sameAs` of the cards under all links map such keys to main ids. With
+  // roles, only signed claims count, which `mainIdOf` has checked.
   const aliases = new Map(
     cards.flatMap(({ person, sameAs }) =>
       sameAs === undefined || memberIds.has(person) ? [] : [[person, sameAs]]
@@ -254,7 +259,8 @@ function orderedMemberIds(
 ): readonly string[] {
   const { keys, link } = membershipOf(group)
   const hasRoles = rosterWithRolesOf(group) !== undefined
-  // A removed person's device stays at the old link, under which she still has a card.
+  // This device's person may have been removed. Her device then stays at the old link, under which
+  // she still has a card, and her own page must not list her as a member.
   const isRemovedSelf = (id: string): boolean =>
     link.isRemoved === true && keys.some(key => key.id === id)
   // With roles, the invite names the key that the owners share, which is no person.

@@ -37,9 +37,10 @@ export interface GroupSigning extends Pick<Signatures, 'verify'> {
    */
   readonly origin: string
   /**
-   * Reads the person's current key from the device's record, and makes her first key if she has
-   * none. A lockout or a linked device can change the key while a peer runs. A person who has only
-   * opened a read-only link has no key.
+   * Reads the person's current key from the device's record of the group, and makes her first key
+   * if she has none. It is read each time, because the key can change while a peer runs: she may
+   * link another device, or replace her keys after losing one. A person who has only opened a
+   * read-only link has no key.
    */
   readonly signer: () => Promise<Signer | undefined>
 }

@@ -79,7 +79,7 @@ export async function missingEdits(
   })
 }
 
-/** True for the delete of an entry that the replica has never had. */
+/** True for the delete of an entry that the replica has never had, which would change nothing. */
 export function isDeleteOfUnknownEntry({ edit, current }: MissingEdit): boolean {
   return edit.value === undefined && current === emptyRecord
 }
@@ -89,8 +89,9 @@ const isDelete = ({ value }: Sibling): boolean => value === undefined
 /** True if the original write has reached the group by itself. */
 function hasWrite({ context, siblings }: WholeRecord, edit: StoredEdit): boolean {
   const writes = siblings.flatMap(sibling => [sibling, ...sibling.superseded])
-  // An owner's `accept` covers the original's dot too, and uses the edit's id as its request id. If
-  // a crash came between that write and the receipt, `accept` must run again.
+  // `accept` below supersedes the original's dot, so its write would look as if the original had
+  // arrived. But a crash may have come between that write and the receipt, and `accept` must then
+  // run again. Its write is recognised by its request id, which is the edit's id.
   const id = editIdOf(edit)
   const isWrittenByAccept = writes.some(({ request }) => id.startsWith(writerOf(request)))
   if (isWrittenByAccept) return false
@@ -125,9 +126,11 @@ export async function withMissingEdits<Result>(
 }
 
 /**
- * True if an edit touches one of the library's own lists, or lies in its CRDT's version vector. Cy
- * could claim that her value includes 1,000 edits of Ben's phone, although the phone has made five.
- * A merge would then drop the phone's next edits as seen already.
+ * True if an edit touches one of the library's own lists, or if its CRDT value has a false version
+ * vector. That vector counts the edits of each writer that the value includes. Cy could claim that
+ * her value includes 1,000 edits of Ben's phone, although the phone has made five. A merge would
+ * then drop the phone's next edits as seen already. So no count of a member's device may be higher
+ * than in the group's own value.
  */
 function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<string>): boolean {
   const key = bytesOf(edit.key)
@@ -136,9 +139,11 @@ function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<str
   return [...versionVectorOf(bytesOf(edit.value))].some(([actor, counter]) => {
     const origin = originOf(actor)
     if (!memberDevices.has(origin?.device ?? actor)) return false
-    // An *actor* is one writer in the vector. One that the group's value lacks may have gone with a
-    // delete, and is allowed. But an entry under a device's bare name, which has no `origin`,
-    // retires all earlier actors of that device, so the group must know it.
+    // An *actor* is one writer in the vector, such as one page of a device, and its `origin` names
+    // that device. An actor that the group's value lacks is allowed, because the group may have
+    // lost it with a delete. But the vector can also have a device's bare name, which has no
+    // `origin`. The number there retires all earlier actors of that device, so Cy must not be the
+    // one to add it.
     if (origin !== undefined && !known.some(seen => seen.has(actor))) return false
     return known.every(seen => (seen.get(actor) ?? 0) < counter)
   })
@@ -167,8 +172,9 @@ export async function accept(
   // Cy could give a future dot of Ben's as her own. Superseding that dot would hide his write.
   if (!isMemberDot(original)) dots.push(original)
   const seen = { context: withDots(emptyContext, dots), writes: [] }
-  // `put` takes only a context that is sealed (authenticated) for the key. Every peer with a
-  // mailbox accepts this seal.
+  // `put` takes only a context that is *sealed*, which means authenticated for the key. `get`
+  // normally does that. This context is built by hand, so it is sealed here, in a way that every
+  // peer with a mailbox accepts.
   const context = sealContext(
     firstVisitSeal(PublicPeer.internalsOf(peer).engineLink.options),
     key,

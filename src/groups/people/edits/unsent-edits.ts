@@ -84,8 +84,10 @@ export async function dropArrivedEditsWhenSynced(
 
 async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promise<void> {
   const { setAsideEdits = [] } = await groupWithId(host, id)
-  // Cy may have created an entry and deleted it again. No owner is shown that delete, so it counts
-  // as arrived. But before the first sync, every entry is unknown to the replica.
+  // Cy may have created an entry and deleted it again. The group has never had that entry, so no
+  // owner is shown the delete, and it would stay on her list for good. It therefore counts as
+  // arrived. That rule waits for the first sync, because until then her new replica has no entry at
+  // all, and each delete would look like this.
   const hasSynced = peer.group({ progress: true }).snapshot().firstSync === 'complete'
   const isPointless = (edit: MissingEdit): boolean => hasSynced && isDeleteOfUnknownEntry(edit)
   const arrived = new Set(setAsideEdits.map(editIdOf))
@@ -111,10 +113,11 @@ export async function setStorageAside(
   }
   const old = await open(links[0] ?? storage, storage, options as Partial<PeerOptions>)
   try {
-    // A member who becomes a viewer can trust that the group has what she has uploaded. A person
-    // who comes back after a removal cannot: she may have uploaded to a link that the thief of
-    // another device of hers has made, or to a mailbox that an owner has left unread by `force`. So
-    // she keeps all her edits, until she sees them in the group.
+    // Are the edits that this device has uploaded sure to be in the group? For a member who has
+    // become a viewer they are. For Cy, who comes back after a removal, they are not. The owner may
+    // have changed the link by `force`, without reading the mailbox that Cy uploaded to. Or a thief
+    // of her other device may have led this one to a link of his own. So Cy keeps all her edits,
+    // until she sees them in the group.
     const trustsUploads = isReadOnly((await groupWithId(host, id)).invite)
     const edits = await retryIfLeaderCloses(async () => {
       await PublicPeer.internalsOf(old).engineLink.call('freeze', {})
@@ -139,6 +142,10 @@ const isAddress = (key: Uint8Array): boolean => isAddressList(toMapKey(partsOf(k
 /**
  * Lists this device's current values and deletes, except those that are sure to have reached the
  * group. Without `trustsUploads`, it lists all of them.
+ *
+ * `uploaded.isSettled` has three answers for an entry. True: it was uploaded well before the link
+ * changed, so the group has it. False: it was uploaded, but perhaps too late. None: it was never
+ * uploaded, as far as the device knows.
  */
 async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly StoredEdit[]> {
   const rows = await PublicPeer.internalsOf(peer).engineLink.call('mailboxRows', {})

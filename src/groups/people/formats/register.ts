@@ -43,8 +43,8 @@ export const attemptsMax = 8
 const stragglerMsMax = 2000
 /**
  * A register that is written by `append` keeps its earlier segments as a *log*. Each device stores
- * a copy of that log, so the log is bounded. At either limit, the next segment replaces all earlier
- * segments.
+ * a copy of that log, so that it can refill a relay that has lost its data (`restore`). The copies
+ * must stay small, so at either limit the next segment replaces all earlier segments.
  */
 const logMax = { segments: 100, bytes: 2 ** 20 } as const
 
@@ -120,7 +120,9 @@ export class Register<Document> {
 
   /**
    * Works like `write`, but keeps the earlier segments as a log, and resolves to the new listing.
-   * The nonce derives from the content, so that the same append gives the same log at each relay.
+   *
+   * The nonce derives from the content. So the same append gives the same bytes at each relay, and
+   * a device's one copy of the log fits all relays.
    */
   async append(
     names: readonly string[],
@@ -136,8 +138,10 @@ export class Register<Document> {
   }
 
   /**
-   * Returns all segments of a listing, and fetches those that `known` lacks. The caller must have
-   * verified the newest segment, whose header holds the digest of the names before it.
+   * Returns all segments of a listing, and fetches those that `known` lacks. It checks no
+   * signature, so the caller must have verified the newest segment by `read`. That is enough,
+   * because the segments form a hash chain: a name has the hash of its segment, and each header has
+   * the digest of the names before it (`keptDigest`).
    */
   async readLog(
     names: readonly string[],

@@ -74,9 +74,15 @@ export interface RosterOne {
 export interface ListedPerson {
   readonly id: string
   readonly role: Role
-  /** The name of a person who may have written no card, such as a viewer. */
+  /**
+   * Her name, for a person who may not have written it into the group's data herself. A viewer, for
+   * example, cannot write.
+   */
   readonly name?: string | undefined
-  /** The ids that she had before she locked a device out. They are aliases, and get no link. */
+  /**
+   * The ids that she had before she replaced her keys because a device was lost. Her old edits are
+   * shown under her name by them. No link is sealed for them.
+   */
   readonly formerIds?: readonly string[] | undefined
 }
 
@@ -104,16 +110,19 @@ export type Ending = 'used' | 'withdrawn' | 'expired'
 
 /** An invitation for one person (`invitation-list.ts`). */
 export interface InvitationEntry {
-  /** The public half of the guest's key, for which the group's link is sealed. */
+  /**
+   * The public half of a key pair that derives from the invitation's link. The group's link is
+   * sealed for that key, so that only the invited guest can read it.
+   */
   readonly id: string
   readonly role: Role
   readonly expiresAtMs: number
   /** The id of the owner who has made the invitation, and so may know its link. */
   readonly inviter: string
-  /** The relay that has the invitation's register. */
+  /** The relay that has the invitation's *register*, the document in which the guest claims it. */
   readonly relay: string
   readonly hiddenName: string
-  /** The invitation's access and token, encrypted for the owners. */
+  /** The two secrets with which an owner writes that register, encrypted for the owners. */
   readonly hiddenSecrets: string
   /** Is missing while the invitation is open. */
   readonly ending?: Ending | undefined
@@ -177,10 +186,12 @@ export const isRoster = (value: unknown): value is Roster =>
   isRosterOne(value) || isRosterTwo(value)
 
 /**
- * Returns the public id of a link, which does not give its secret away. A link and its read-only
- * form have the same id. The id differs from the hash in an invite's `replaces`: a removed person
- * reads this id in the roster, and with that hash she could forge a link that claims to replace the
- * new one.
+ * Returns the id by which rosters name a link. It does not give the link's secret away, and a link
+ * and its read-only form have the same id.
+ *
+ * An invite names the links that it replaces by another hash, on purpose. Cy can still read the
+ * roster after her removal, and so learns the id of the new link. If an invite's `replaces` used
+ * that id, she could make a link of her own that claims to replace the new one.
  */
 export function linkIdOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh roster link 1'))

@@ -68,6 +68,9 @@ export async function acceptInvitation(
     if (found?.state !== 'open') return finishOrRefuse(host, guest.id, found)
     const terms = termsOf(found, guest)
     if (terms === undefined) throw endedError('withdrawn')
+    // The *standing* says what this device knows of the offered group: Ben is `present` in it, he
+    // was `removed`, the offer is `outdated` because the group has a newer link, or the group is
+    // `new` here.
     const standing = await standingOf(host, terms.invite)
     if (standing.kind === 'present' && isForAnother(standing.group, guest.id, terms))
       return standing.group.id
@@ -75,7 +78,9 @@ export async function acceptInvitation(
     if (host.environment.wallMs() >= terms.expiresAtMs) throw endedError('expired')
     // A person who is in the group claims with her present key, and anybody else with a new one.
     const key = standing.kind === 'present' ? ownKeyIn(standing.group) : undefined
-    // A removed person takes the link as the group's signed rosters describe it.
+    // Anybody can make an offer, so Ben does not take its word for the owner and the relays of a
+    // group that he was removed from. `standingOf` has read them in the group's *roster*, the
+    // owners' signed announcement of its link, and those values replace the offered ones.
     const confirmed = standing.kind === 'removed' && {
       invite: standing.invite,
       replaces: standing.replaces
@@ -102,9 +107,10 @@ export async function resumeClaims(host: PeopleHost): Promise<void> {
 }
 
 /**
- * Writes this guest's claim again if the relay has lost it, and the group's roster still lists the
- * invitation as open. Call it only while the group's link is current, so that a removed person's
- * page makes no request.
+ * Writes this guest's claim again if the relay has lost it, and no owner has seen it yet, which the
+ * roster shows by listing the invitation as open. Without the claim, no owner would add the guest
+ * to the roster. Call it only while the group's link is current, so that a removed person's page
+ * makes no request.
  */
 export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
   const group = await groupWithId(host, id)
@@ -116,6 +122,11 @@ export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
     await register.replace(reading, invitation.claim)
 }
 
+/**
+ * True if this device has joined the group by this invitation, and is still in it. A guest who came
+ * just as the link changed counts too: she is marked as removed, but `isAwaited` says that an owner
+ * will list her.
+ */
 function hasJoinedBy(group: KnownGroup, invitationId: string): boolean {
   const { invitation, link } = membershipOf(group)
   return invitation?.id === invitationId && (link.isRemoved !== true || link.isAwaited === true)
@@ -223,8 +234,9 @@ async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string
 }
 
 /**
- * Moves a known group to the offered link, unless another tab has moved it meanwhile. A removed
- * person's unsent edits are set aside, so that they do not reach the group unasked.
+ * Moves a known group to the offered link, unless another tab has moved it meanwhile. If Ben was
+ * removed, his storage may have edits from after the removal. `movedAside` keeps those out of the
+ * group, and saves them so that he can hand them to an owner.
  */
 function atOfferedLink(group: KnownGroup, standing: Standing): KnownGroup {
   if (!('group' in standing)) return group

@@ -93,8 +93,9 @@ export async function syncRegister(
     if (guest !== undefined)
       return isOpen(invitation) ? { invitation, ending: 'used', guest } : { invitation, ending }
     if (isEnding(found?.state)) return { invitation, ending: invitation.ending ?? found.state }
-    // An offer is renewed only if this device's roster replaces the offer's link. An owner who has
-    // missed the latest link would otherwise put an older link back.
+    // The register gets an offer if it is empty, or if this device's roster has replaced the
+    // offered link. A link that merely differs is not enough: an owner whose device has missed the
+    // latest link would then put an older link back.
     const isOutdated =
       reading.names.length === 0 ||
       (isGenuineOffer(found, invitation) && rosterOf(group)?.replaces.includes(found.link))
@@ -129,9 +130,10 @@ export async function syncInvitations(
 }
 
 /**
- * True if the guest cannot be listed by an *amendment*, which adds entries to the roster of the
- * current link. A new owner needs a new signing key for the owners. A person who is listed with a
- * lower role needs her entry changed.
+ * True if the guest cannot be listed by an *amendment*, which keeps the current link, and can only
+ * add entries to its roster. That is so in two cases. The guest becomes an owner, and each change
+ * of the owners makes a new signing key for them. Or she is listed already with a lower role, so
+ * her entry must be changed.
  */
 function needsNewLink({ invitation, guest }: Outcome, group: KnownGroup): boolean {
   if (guest === undefined) return false
@@ -149,7 +151,8 @@ export async function recordOutcomes(
   const changed = outcomes.filter(({ invitation, ending }) => ending !== invitation.ending)
   if (changed.length === 0) return
   await amendRoster(host, id, async (latest, roster) => {
-    // Another owner may have ended an entry meanwhile, and have removed its guest.
+    // The outcomes may be stale. If another owner has listed Ben and then removed him meanwhile,
+    // his claim must not list him again. So only an entry that is still open is changed.
     const recorded = changed.flatMap(outcome => {
       const entry = roster.invitations.find(each => each.id === outcome.invitation.id)
       if (entry === undefined || !isOpen(entry) || needsNewLink(outcome, latest)) return []
@@ -193,6 +196,8 @@ export async function withInvitations(plan: Plan, context: LinkChange): Promise<
       return outcome?.ending === undefined ? each : { ...each, ending: outcome.ending }
     })
     .filter(each => isOpen(each) || nowMs < each.expiresAtMs)
+  // An ended invitation stays listed until it would have expired. If a relay is restored from a
+  // backup with its offer, an owner then knows to end it again.
   const tombstones = carried.filter(each => !isOpen(each)).slice(-openInvitationsMax)
   const guests = outcomes.flatMap(outcome => guestOf(outcome) ?? [])
   return {
@@ -214,8 +219,9 @@ async function outcomeFor(
   )
   if (!staysOwner) return { invitation, ending: 'withdrawn' }
   return syncRegister(host, group, invitation).catch((cause: unknown): Outcome => {
-    // The invitation cannot stay open unread. The person who is being removed may have claimed it,
-    // and an owner's next visit would list her again.
+    // An invitation that cannot be read must not stay open. Cy, who is being removed, may have
+    // claimed it, and an owner's next visit would then list her again. So it is withdrawn if the
+    // owner has said `force`, and otherwise the whole change fails.
     if (isForced) return { invitation, ending: 'withdrawn' }
     throw new StoreError(
       'ERR_MAILBOX',
@@ -246,9 +252,11 @@ function withGuest(
   const isDecisionAboutHer = !decided.people.includes(before)
   if (planned === undefined || isDecisionAboutHer) return people
   const role = roleRanks[guest.role] > roleRanks[planned.role] ? guest.role : planned.role
-  // Ben was removed, and is invited again. He is listed under the key of his claim, and not under
-  // an older key. So his other devices get the link only through his keyring, which also tells them
-  // to set their unsent edits aside.
+  // Which of his keys is the guest listed under? Somebody whom the roster lists keeps that id. But
+  // Ben, who was removed and is invited again, gets the key of his claim, and not an older key.
+  // With an older key, his laptop could unseal the new link by itself, and would send its edits
+  // from after the removal. This way the laptop gets the link only through his *keyring*, the
+  // document that his devices share, which also tells it to hold those edits back.
   const id = peopleIn(rosterOf(group)).includes(mainId) ? mainId : guest.id
   const listed = { ...planned, id, role, name: planned.name ?? guest.name }
   return people.map(each => (each === planned ? listed : each))

@@ -36,8 +36,12 @@ export type Standing =
   | { readonly kind: 'outdated' | 'new' }
 
 /**
- * `confirmedReplaces` is the `replaces` of an earlier call, if the guest has claimed the invitation
- * since. It shows that the rosters had confirmed the offered link at that time.
+ * Finds the guest's standing in the group of the `offered` link.
+ *
+ * It is called twice: before Ben claims the invitation, and again before his device joins. The link
+ * may change in between, and the offer would then look outdated although he has used the invitation
+ * up. So the second call passes the `replaces` of the first as `confirmedReplaces`, which shows
+ * that the rosters had confirmed the offered link when he claimed it.
  */
 export async function standingOf(
   host: PeopleHost,
@@ -96,7 +100,8 @@ function hasHadLink(group: KnownGroup, offered: Invite): boolean {
 }
 
 /**
- * Follows the group's rosters, and returns its record with the host that can read later rosters.
+ * Brings the device's record of the group up to date with the rosters, and returns it. `reader` is
+ * the `PeopleHost`, the device's access to relays, with which the caller reads further rosters.
  *
  * The group may have changed relays since Ben's removal, and the relays that he knows may be off.
  * Then `reader` reads the rosters at the offered relays. Anybody can name relays in an offer, so

@@ -132,12 +132,15 @@ export async function syncKeyring(
   when: 'always' | 'if changed here'
 ): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    // After the theft of a device, the person changes to a new keyring in two writes
+    // (`new-keyring.ts`). This does the second write, if a crash has come between them.
     await finishMove(host)
     const person = await host.person.read()
     if (person.keyrings.length === 0) return
     const groups = await host.groups.read()
     const hash = hashOf(keyringOf(person, groups))
-    // These are the newest segments at the last sync, unless the device has changed since.
+    // `seenBefore` has the heads at the last sync. They count only while this device has not
+    // changed since. Otherwise an unchanged head must be read too, in order to write the merge.
     const seenBefore = person.synced?.hash === hash ? person.synced.seen : undefined
     if (seenBefore !== undefined && when === 'if changed here') return
     const heads = await fromAnyRelay(
@@ -174,8 +177,8 @@ async function syncRegister(
     if (hasSameJsonText(merged, document)) return head
     const written = await register.write(names, merged, host.environment)
     if (written === undefined) continue
-    // This merge stores the versions of the labels, so that the user's next rename gets a higher
-    // version.
+    // The written keyring may give a renamed group's label a new version. Merging it back stores
+    // that version on the device, so that the user's next rename gets a higher one.
     await mergeIntoDevice(host, address, merged)
     return written
   }

@@ -164,9 +164,10 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   const informed = abandoned ? withMembership(group, { abandoned }) : group
   const hasNewLink = invite.cluster !== group.invite.cluster
   const moved = hasNewLink ? movedTo(informed, invite) : informed
-  // Only the keyring vouches for this move, and the thief of a device can write into the keyring.
-  // So the old link is kept as `Membership.ledFrom`, from which a later lockout of that device
-  // checks the move against the signed rosters.
+  // Only the keyring vouches for this move, and whoever has stolen one of Ada's devices can write a
+  // link of his own into the keyring. So the old link is kept as `Membership.ledFrom`. When Ada
+  // later locks the stolen device out, her device follows the signed rosters from that link, and
+  // warns her if they do not lead to the link that it is at.
   const leavesOwnedLink = hasNewLink && group.invite.roster !== undefined
   const merged = withMembership(withKeyState({ ...moved, name: label.text }, both), {
     ...(leavesOwnedLink && { ledFrom: membershipOf(group).ledFrom ?? group.invite }),
@@ -212,9 +213,13 @@ function mergeEntries(kept: KeyringGroup, other: KeyringGroup): KeyringGroup {
 }
 
 /**
- * Returns the id of the link of `old` if the person may have been removed since. Say that Ben's
- * phone has joined by an invitation (`guest`), and his laptop has the same group under an earlier
- * link and other keys (`old`). The laptop's unsent edits must then not reach the group unasked.
+ * Returns the id of the link of `old`, if the person may have been removed since she had that link.
+ *
+ * Ben's laptop has the group under an earlier link (`old`). His phone has joined the same group by
+ * an invitation, under a new key (`guest`). The likely reason is that he was removed and invited
+ * again. The laptop's unsent edits must then not reach the group unasked, so its link is abandoned.
+ * That is not so if the two entries share a key, or if the phone itself has moved on from the
+ * laptop's link, because he has then been a member throughout.
  */
 function abandonedBy(guest: KeyringGroup, old: KeyringGroup): readonly string[] {
   const { cluster } = old.invite
@@ -224,9 +229,10 @@ function abandonedBy(guest: KeyringGroup, old: KeyringGroup): readonly string[] 
 }
 
 /**
- * Returns the clusters that `entry` has left. The link of `other` counts among them if it is
- * outdated. It also counts if it is from before the person's removal, since no roster leads her on
- * from there.
+ * Returns the clusters that `entry` has left. The link of `other` is added in two cases, so that
+ * the device of `other` moves on to the link of `entry`. Its owner has replaced it. Or it is from
+ * before the person's removal: no roster has a new link for the key that she had there, so only the
+ * keyring can lead that device on.
  */
 function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly string[] {
   const isAbandoned = ({ invite }: KeyringGroup): boolean =>
@@ -237,9 +243,12 @@ function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly stri
 
 /**
  * True if `old` is still at the link by which it was joined, and that link's owner has replaced it
- * on the way to `current`. An entry that has ever moved does not count. Eve, who was removed, could
- * lead a group that she shares with Ben to the replaced link, and so get her edits merged into the
- * real group.
+ * on the way to `current`. The two entries are then one group.
+ *
+ * An entry that has ever moved does not count. Eve was removed from Ada's group, and so knows its
+ * replaced link. She also owns another group, of which Ben is a member. She could move her group to
+ * that replaced link. Ben's keyring would then take the two groups for one, and his device would
+ * merge her group's data into Ada's.
  */
 function isOutdated(old: KeyringGroup, current: KeyringGroup): boolean {
   return (

@@ -131,21 +131,26 @@ export async function finishMove(host: PeopleHost): Promise<void> {
 }
 
 /**
- * Gives the laptop's record of a group the link and the keys of the new keyring's `entry`. Through
- * the old keyring, the thief may have led the laptop to a link of his own. So the entry's link
- * wins, unless the laptop has provably moved on from that link.
+ * Gives the laptop's record of a group the link and the keys of `entry`, which is that group in the
+ * new keyring.
+ *
+ * The two may be at different links. The thief can write into the old keyring, and may have led the
+ * laptop to a link of his own. So the entry's link wins, unless a *roster*, the owner's signed
+ * announcement of a new link, proves that the laptop's link is its successor.
  */
 function adopting(group: KnownGroup, entry: KeyringGroup, random: Randomness): KnownGroup {
   const placed = hasFollowedFrom(group, entry) ? group : atLinkOf(entry, group)
-  // A roster that the old keys could not open must be read again.
+  // `seen` names the rosters that need not be read again. It is emptied, because a roster that had
+  // no link for the old keys may have one for the new keys.
   const unread = withLinkState(placed, { seen: [] })
   return withKeyState(unread, adoptedKeys(membershipOf(group), entry, random))
 }
 
 /**
- * Moves the record to the entry's link. The device's unsent edits come along if either side has had
- * the other side's link. Otherwise the device's link may be the thief's, who may have written into
- * its storage, so the edits are set aside (`../records/set-aside.ts`).
+ * Moves the record to the entry's link. If the tablet has once had the laptop's link, or the laptop
+ * the tablet's, both links are the real group's, and the laptop's unsent edits come along.
+ * Otherwise the laptop's link may be the thief's, and he may have written into its storage. Its
+ * edits are then *set aside*: they are saved, but not sent (`../records/set-aside.ts`).
  */
 function atLinkOf(entry: KeyringGroup, group: KnownGroup): KnownGroup {
   const { invite, former, abandoned, replaced } = entry

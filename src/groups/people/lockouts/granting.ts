@@ -71,7 +71,8 @@ function idsLinkedByCards(
   const listed = peopleIn(rosterOf(group))
   const retiresOldId = (card: Card): boolean =>
     card.link === link && (card.farewells ?? []).some(({ id }) => oldIds.includes(id))
-  // A farewell on the card of somebody whom the roster lists may be a forgery against that person.
+  // `byFarewell` are the keys that claim to succeed Ada. A key that the roster lists is left out,
+  // because the thief could write the farewell onto a card in Ben's name, to get Ben dropped.
   const byFarewell = directory.cards
     .filter(retiresOldId)
     .map(({ person }) => person)
@@ -107,9 +108,10 @@ function roleAndNameOf(id: string, group: KnownGroup): Pick<ListedPerson, 'role'
 }
 
 /**
- * Returns the ids of her earlier lockouts and of this one, by which her old edits keep her name. A
- * roster keeps only the last ones, so the most important id goes last. An id that is a former id of
- * somebody else stays that person's.
+ * Returns the ids that Ada had before this lockout and her earlier ones. The roster lists them so
+ * that her old edits still show her name. It keeps only the end of a long list, so the request's
+ * first id, her main one, goes last. An id that the roster lists as a former id of somebody else is
+ * left out.
  */
 function formerIdsOf(
   { oldIds }: Request,

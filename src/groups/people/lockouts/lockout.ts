@@ -53,7 +53,9 @@ type Change = (id: string, decide: Decide) => Promise<void>
  */
 export async function lockOut(host: PeopleHost, change: Change): Promise<LockoutResult> {
   const { keyrings, unsharedKeyring } = await host.person.read()
-  // A retry keeps the new keys of the failed call, since Ada may have told an owner their codes.
+  // `unsharedKeyring` names the keyring of a call that has failed halfway. A retry keeps that
+  // keyring and its new keys. Each request's code derives from its key, and Ada may have told an
+  // owner those codes already.
   const isRetry = unsharedKeyring !== undefined && unsharedKeyring === keyrings[0]?.id
   if (!isRetry) {
     await fetchGroupsOfLostDevice(host)
@@ -154,8 +156,9 @@ export async function pursueLockout(host: PeopleHost, id: string, change: Change
   await finishMove(host)
   let group = await groupWithId(host, id)
   if (awaitedKey(group) === undefined) return
-  // The lockout may be granted already. A device that got the new link from its keyring, and did
-  // not follow the roster itself, has yet to delete the old keys.
+  // An owner may have granted the lockout already. Ada's laptop may then have got the new link from
+  // her keyring, without following the roster, and still have the old keys. `afterRoster` deletes
+  // them, which ends the lockout there.
   await updateGroup(host, group, latest => afterRoster(latest, rosterOf(latest), host.environment))
   group = await groupWithId(host, id)
   const key = awaitedKey(group)
@@ -172,9 +175,13 @@ export async function pursueLockout(host: PeopleHost, id: string, change: Change
 }
 
 /**
- * Returns the old keys that sign the request. A request has room for only a few, and the thief may
- * have flooded the old keyring with keys. So her main key comes first, and then the keys that the
- * roster lists. `strays` are further old keys that the thief may know, and that serve only to sign.
+ * Returns the old keys that sign the request, and that the owner is to drop. They are the keys that
+ * she uses, and the `strays`: further keys that the thief may know, such as those that only her
+ * laptop had.
+ *
+ * A request has room for only a few, and the thief may have flooded the old keyring with keys in
+ * order to push her real ones out. So her main key comes first, and then the keys that the roster
+ * lists.
  */
 function oldKeysOf(group: KnownGroup): readonly KeyPair[] {
   const { keys, lockout } = membershipOf(group)

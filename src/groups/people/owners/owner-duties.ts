@@ -27,8 +27,9 @@ type Duty = (visit: OwnerVisit) => Promise<void>
 
 /**
  * Ada has stepped down by signing a roster without herself as an owner. Her device made that
- * roster's link and signing key, so she knows both, until Ben, who is still an owner, commits
- * another roster. An unchanged plan is enough for that.
+ * roster's invite link, and the key with which the owners sign the next roster. So she knows both,
+ * and could still act as an owner. Ben, who is still an owner, therefore commits another roster
+ * with the same people, which makes a new link and a new key.
  */
 const rotateAfterStepDown: Duty = async ({ group, change }) => {
   if (!hasMakerSteppedDown(rosterOf(group))) return
@@ -36,8 +37,11 @@ const rotateAfterStepDown: Duty = async ({ group, change }) => {
 }
 
 /**
- * Lists the guests who have claimed their invitations. A guest who becomes an owner, or gets a
- * higher role, needs a new link. Each change of the link admits her, so the plan is left unchanged.
+ * Adds to the roster the guests who have used their invitations. That mostly works under the
+ * current link. If a guest becomes an owner, or gets a higher role than she has, `syncInvitations`
+ * resolves to true, and the link must change. Every change of the link lists all waiting guests, so
+ * the *plan*, the list of the people who stay, is passed on as it is. If the link has changed
+ * meanwhile, there is nothing left to do.
  */
 export async function admitGuests(
   { host, group, change }: OwnerVisit,

@@ -19,9 +19,11 @@ import { isRole, roleRanks } from '../formats/roster.ts'
 export function removing(person: string): Decide {
   return (plan, { group, directory }) => {
     const self = ownIdIn(group)
-    // Cy's main id may have changed since the caller read the list, if she has linked a device. In
-    // format 1 she can even forge a claim that her main id is Ada's, the owner's. So the filter
-    // below always keeps Ada. Cy still goes, because the plan has only main ids.
+    // Cy's main id may have changed since the caller read the list, if she has linked a device. So
+    // it is looked up again. In format 1, nobody signs the claim that two keys are one person, so
+    // Cy can claim that her main id is that of Ada, the owner. `removed` is then Ada's id, and the
+    // filter below must keep it. Cy still goes: the plan lists only main ids, so by her own claim
+    // she has no entry in it.
     const removed = directory.mainIdOf(person)
     if (plan.format === 1 && person === self)
       throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')

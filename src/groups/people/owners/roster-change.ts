@@ -40,7 +40,9 @@ export async function changeRoster(
     const draft = await prepare(host, check, decide, isForced)
     if (draft === 'outdated') continue
     try {
-      // A call that is repeated after a failure has nothing to commit, but may have to clean up.
+      // If the caller repeats a removal that failed after its commit, the person is gone already,
+      // and the draft is `'unchanged'`. Step 3 may still be unfinished, so it runs in that case
+      // too.
       if (draft === 'unchanged' || (await commit(host, check, owner, draft)))
         return await finish(host, id)
     } catch (cause) {
@@ -67,7 +69,8 @@ async function prepare(
     await fetchMailbox(peer, isForced)
     if (rosterOf(group) === undefined) mustHaveSynced(peer)
     const current = await currentEntries(peer, group)
-    // The next roster must list the people whom the owner sees.
+    // With the option `history`, the owner's page ignores what a card claims without a valid
+    // signature. The roster must list the same people as her page shows, so it ignores that too.
     return host.signedCards?.believed(group, current) ?? current
   })
   // A move to a newer link can make the fetch fail, so the link is compared before the error
@@ -75,8 +78,10 @@ async function prepare(
   await Promise.allSettled([fetched])
   if ((await groupWithId(host, group.id)).invite.cluster !== group.invite.cluster) return 'outdated'
   const entries = await fetched
-  // Members' requests to lock out a lost device are stored for each link, so they are read now. If
-  // that fails, their devices post them again under the new link.
+  // A member who has lost a device may have asked for a new key (`../lockouts/lockout.ts`). Such
+  // requests lie at the relays under the current link, where nobody looks after the change. So they
+  // are stored on this device now. If that fails, the member's device posts its request again under
+  // the new link.
   if (mayHaveRequests(group, entries))
     await collectRequests(host, group).catch((error: unknown) =>
       host.warn('the requests for lockouts are not read', error)
@@ -97,9 +102,12 @@ async function prepare(
 }
 
 /**
- * Downloads all that each relay lists now, by `refillMailbox`, which also undoes an erase. A
- * mailbox may be unreadable because a member has a newer app, or because a member wants to prevent
- * her removal. The device cannot tell these cases apart, so the owner decides by `force`.
+ * Step 1. It downloads all that each relay's mailbox has now. `refillMailbox` does that, and also
+ * works on a mailbox that a member has erased.
+ *
+ * A mailbox may be unreadable because Ben has a newer app, and his edits would then be lost. Or Cy
+ * may have written nonsense there, to prevent her removal. The device cannot tell these cases
+ * apart, so it fails, and the owner decides by `force`.
  */
 async function fetchMailbox(peer: Peer, isForced: boolean): Promise<void> {
   try {
@@ -133,8 +141,9 @@ function mustHaveSynced(peer: Peer): void {
  */
 async function finish(host: PeopleHost, id: string): Promise<void> {
   const check = await checkRoster(host, id)
-  // After a handover or a change of relays, the roster must also reach the places that the group
-  // has left, its *forwards*, where absent members will look.
+  // After a handover or a change of relays, the group's rosters lie under another key or at other
+  // relays. A member who has been away still looks at the former place, called a *forward*, so the
+  // roster must be there too.
   const steps = await Promise.allSettled([
     visitForwards(host, check.group, 'new'),
     // The open invitations must offer the new link. If this fails, a guest who opens one gets the

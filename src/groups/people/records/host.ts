@@ -12,6 +12,10 @@
  * | register | A mailbox at a relay that holds one document, such as a roster or a keyring.        |
  * | lockout  | The replacement of a person's keys and keyring, after she has lost a device.        |
  * | forget   | To delete a group from one device.                                                  |
+ *
+ * `PeopleHost` is the platform that this code runs on, and has nothing to do with the host of a
+ * room. A *segment* is one signed file in a mailbox. A roster of format 1 knows one owner, and one
+ * of format 2 gives each person a role.
  */
 import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -119,7 +123,10 @@ export interface Membership {
   }
   /** The clusters of the links that the person has left, newest first. */
   readonly former: readonly string[]
-  /** The ids of the links from which no device of hers may bring edits along (`set-aside.ts`). */
+  /**
+   * The ids of the links that she had before a removal. Edits that her devices have made under them
+   * must not reach the group when she is invited again (`set-aside.ts`).
+   */
   readonly abandoned?: readonly string[] | undefined
   /**
    * The links that are known to be replaced, from the rosters that the person has followed.
@@ -134,9 +141,15 @@ export interface Membership {
   readonly ledFrom?: Invite
   /** Signed copies of the rosters of the owner and of former owners (`../rosters/roster-log.ts`). */
   readonly logs: readonly { readonly signer: string; readonly segments: readonly SignedSegment[] }[]
-  /** The ids of this device's groups that have merged into this one. */
+  /**
+   * The ids of this device's other records of the same group, which have merged into this record.
+   * Ben has two records if he has opened both an old link and a new one.
+   */
   readonly mergedIds: readonly string[]
-  /** The label that the group had when the keyring was last merged. */
+  /**
+   * The user's name for the group when the keyring was last merged. If `KnownGroup.name` differs,
+   * she has renamed the group since.
+   */
   readonly label: VersionedText
   /** The registers that the group no longer uses, newest first. */
   readonly forwards: readonly Forward[]
@@ -152,7 +165,10 @@ export interface Membership {
 export interface WaitingLockout {
   /** The key that a roster is to list. There are several if two devices have each made one. */
   readonly newKeys: readonly KeyPair[]
-  /** Further keys that the thief may have. They sign the request, and are on no card. */
+  /**
+   * Further old keys that the thief may have, such as those that only her laptop had. They sign the
+   * request so that the owner drops them too, and are on no card.
+   */
   readonly strays: readonly KeyPair[]
 }
 
@@ -227,8 +243,8 @@ export interface Forward {
   readonly signer: string
   readonly relays: readonly string[]
   /**
-   * The register's last roster. Only the signer's device keeps it, to sign it again for a relay
-   * whose log has forked.
+   * The register's last roster. Only the signer's device keeps it. If a relay has other rosters
+   * there, on top of which the signed copy does not fit, she signs this roster again.
    */
   readonly roster?: Roster
   /**
@@ -248,7 +264,10 @@ export interface VersionedText {
 /** Locates and opens a keyring: the key pair of its mailbox, and the relays of that mailbox. */
 export interface KeyringAddress extends KeyPair {
   readonly relays: readonly string[]
-  /** Is set if a lockout has made the keyring, which then has format 2: the keyrings before it. */
+  /**
+   * The ids of the keyrings that this one replaces. The field is set only if a lockout has made
+   * this keyring.
+   */
   readonly replaces?: readonly string[] | undefined
 }
 

@@ -76,10 +76,12 @@ export function adoptedKeys(own: KeyState, shared: KeyState, random: Randomness)
 }
 
 /**
- * Retires the old keys if `roster` has granted the lockout, which it shows by naming an old id
- * among the `formerIds` of the new one. It is not enough that the roster lists the new id: the
- * thief can add any id to the group's list of people, and the old id would then still get each
- * link.
+ * Retires the old keys if `roster`, the owner's signed list of the people who get the group's new
+ * link, has granted the lockout. It shows that by naming an old id among the `formerIds` of the new
+ * one.
+ *
+ * It is not enough that the roster lists the new id. The thief can get any id listed as a further
+ * member. Ada's device would then end the lockout, while K1 is still listed and gets each new link.
  */
 export function afterRoster(
   group: KnownGroup,

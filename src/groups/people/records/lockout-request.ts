@@ -75,8 +75,11 @@ export function codeOf(newId: string): string {
 
 /**
  * Returns the old ids of a request that still belong to the group, highest role first. An id
- * belongs to it if the signed roster lists the id, or if the id has a card under the current link.
- * A card that retires the id is ignored here, because the thief can write one.
+ * belongs to it if the *roster*, the owners' signed list of its people, has the id, or if the id
+ * has a card under the current link.
+ *
+ * A card can also declare an id retired. That is ignored here, because the thief could retire Ada's
+ * id, and her request would then be for nobody.
  */
 export function presentIdsOf(
   { newId, oldIds }: Omit<LockoutRequest, 'signatures'>,
@@ -103,8 +106,8 @@ export function presentIdsOf(
 
 /**
  * Returns the verified requests that this owner's device has stored. A request that was read under
- * an earlier link counts only while the roster lists one of its old ids, or a removed person could
- * return by it.
+ * an earlier link counts only while the roster lists one of its old ids. Otherwise Cy could post a
+ * request, be removed, and come back under its new key when an owner confirms it.
  */
 export function knownRequests(group: KnownGroup): readonly LockoutRequest[] {
   const { lockoutRequests: known, keys } = membershipOf(group)

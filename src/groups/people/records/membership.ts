@@ -8,6 +8,11 @@
  *
  * Each link has a `cluster` name of its own. Its field `roster` is the id of the key that may sign
  * its successor. In a group without roles that is the owner's id.
+ *
+ * A person has one or more key pairs in each group, and a public key is an *id*. Her devices share
+ * those keys through a document called her *keyring*. In a *lockout*, she replaces them after
+ * losing a device. A roster of format 1 knows one owner, who signs with her own key. One of format
+ * 2 gives each person a role, and its owners share a signing key.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -151,8 +156,10 @@ export function withSomeKey(group: KnownGroup, random: Randomness): KnownGroup {
  * start finishes the move after a crash.
  */
 export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
-  // The device's data usually moves along. It is set aside if the person becomes a viewer, who can
-  // send nothing, or if she was removed after this link and has come back (`set-aside.ts`).
+  // The device's data usually moves along. There are two exceptions: the person becomes a viewer,
+  // who can send nothing, or she was removed while she had the old link, which is then `abandoned`,
+  // and has been invited again. Her unsent edits are then *set aside*: they are saved but not sent,
+  // and the device starts with an empty storage (`set-aside.ts`).
   const isAbandoned = membershipOf(group).abandoned?.includes(linkIdOf(group.invite)) === true
   const movingFrom =
     isReadOnlySecret(invite.secret) || isAbandoned ? afterSettingAside(group) : afterLeaving(group)
@@ -200,8 +207,9 @@ export function withGroup(
 }
 
 /**
- * Makes an entry of `Membership.replaced`. It names the signer as well as the link, because Eve can
- * sign a roster in a group of her own that claims to replace Ada's link.
+ * Makes an entry of `Membership.replaced`, which says that `signer` has declared `link` replaced.
+ * The signer matters, because Eve can sign a roster in a group of her own that claims to replace
+ * Ada's link. Only the word of the link's own owner counts (`isReplacedByItsOwner`).
  */
 function replacementOf(signer: string, link: string): string {
   return `${signer} ${link}`

@@ -11,10 +11,12 @@ import { boundedUnion, membershipOf, movedTo, rosterOf, withMembership } from '.
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
- * Works like `movedTo`, but marks the storage to be set aside. `invite` must be a link that the
- * device has never had. The device's link, and the links that `invite` `replaces`, are recorded as
- * *abandoned*. Cy's laptop, which may be at any of those links, learns that from her keyring, and
- * then leaves its data behind too.
+ * Returns the record at the link `invite`, with its storage marked for that treatment, which is
+ * called *setting it aside*. `invite` must be a link that the device has never had.
+ *
+ * The device's present link, and the earlier links in `replaces`, are recorded as *abandoned*.
+ * `movedTo` takes no data along from an abandoned link. Cy's devices share that list, so her
+ * laptop, which may be at any of those links, leaves its data behind too.
  */
 export function movedAside(
   group: KnownGroup,

@@ -48,9 +48,11 @@ export async function visitForwards(
   which: 'new' | 'due'
 ): Promise<void> {
   const nowMs = host.environment.wallMs()
-  // A device notices that a relay was emptied when the current register lacks rosters that the
-  // device has. After a handover, the new owner's register is empty anyway, so an emptied relay
-  // would go unnoticed. Until she has signed a roster, each start therefore visits the forwards.
+  // A week is often enough, because a relay that has lost its data is noticed sooner: each start
+  // reads the current register, and if that lacks rosters which this device has, the forwards are
+  // restored too (`roster-log.ts`). But after Ada has handed the group to Ben, the current register
+  // is his, and is empty until he signs a roster. A loss would not show there. So until then, each
+  // start visits the forwards.
   const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
   const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
   const currentLink = rosterOf(group)?.link
@@ -58,6 +60,8 @@ export async function visitForwards(
     visitedMs === undefined && currentLink !== undefined && roster?.link === currentLink
   const isDue = ({ visitedMs = 0 }: Forward): boolean => Math.abs(nowMs - visitedMs) >= everyMs
   const isWanted = which === 'new' ? isNew : isDue
+  // Any member can send her copies of the signed rosters again (`restore`). Only the signer's
+  // device has `forward.roster`, and can sign it anew where those copies do not fit (`repair`).
   const visit = async (forward: Forward): Promise<void> => {
     const { roster } = forward
     await Promise.all(
@@ -136,8 +140,8 @@ export async function hasUploaded({ environment }: PeopleHost, peer: Peer): Prom
 }
 
 /**
- * Erases one mailbox with the segment that `peer.eraseMailbox()` writes. That segment also stops
- * the pages that do not read rosters.
+ * Erases one mailbox, by replacing its log with the one entry that `peer.eraseMailbox()` writes. A
+ * page without the option `people` reads no rosters, and this entry makes it stop syncing too.
  */
 async function erase(
   host: PeopleHost,

@@ -1,10 +1,13 @@
 /**
  * Lets an open page check a group's *roster* (the owner's announcement of a new link), and wait for
- * its change, without an HTTP request. `roster-gate.ts` has one instance for each relay.
+ * its change, without an HTTP request. A page must check about twice a minute (`roster-gate.ts`,
+ * which has one instance for each relay), and an idle page should not load the relay with that.
  *
- * The class keeps a WebSocket to the roster's mailbox, on which the relay announces the *head*, the
- * name of the newest segment. If a fresh heartbeat confirms that the head is unchanged, `list`
- * answers from memory, which proves as much as a request would.
+ * The rosters lie in a mailbox, which is a log of *segments*. `list` gives the names of those
+ * segments, and `wait` resolves when they change. This class keeps a WebSocket to that mailbox, on
+ * which the relay announces the *head*, the name of the newest segment. If the answer to a fresh
+ * heartbeat confirms that the head is unchanged, `list` answers from memory, which proves as much
+ * as a request would.
  *
  * Without such a socket, as at a relay of 0.9.0 or behind a proxy without WebSockets, `list` and
  * `wait` go by HTTP.
@@ -75,7 +78,8 @@ export class RosterSocket {
     const answer = await socket?.ask({ type: 'list', known }, 0)
     const names = (answer === undefined ? await remote.list(known, signal) : answer.names) ?? []
     this.#names = names
-    // A repeated check dials too, because the page of a removed person never calls `wait`.
+    // `wait` normally opens the socket. But the page of a removed person only repeats its checks,
+    // and never waits. So each check after the first one dials too.
     if (last !== undefined) this.#dial(remote)
     return names
   }

@@ -13,6 +13,11 @@
  *
  * Any device puts back the rosters that a relay has lost (`roster-log.ts`). An owner's device can
  * do more: it signs her roster again, and merges rosters that have forked.
+ *
+ * Two rosters have *forked* if neither replaces the other's link. That happens when a relay loses
+ * the roster of Ada's phone, and her laptop, which has never seen it, then signs another. A roster
+ * of format 2 gives each person a role, and its owners sign with a key that they share. An
+ * *amendment* adds people or invitations to such a roster, and keeps its link.
  */
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import {
@@ -104,12 +109,14 @@ async function followOrRepair(
   const rosters = readings.flatMap(({ document }) => document ?? [])
   const newer = latestAfter(link, rosters)
   const newestLink = newer?.link ?? link
-  // The device keeps a copy of the register's log. It copies from a relay that has the roster of
-  // the newest link, or else from one whose log is longer than the device's.
+  // The device keeps a copy of the register's *log*, its signed rosters in order, so that it can
+  // refill a relay that loses them. It copies from a relay that has the roster of the newest link,
+  // or else from one whose log is longer than the device's.
   const readingToCopy =
     readings.find(({ document }) => document?.link === newestLink) ??
     readings.find(({ isSeen, names }) => isSeen && names.length > logOf(group, signer).length)
-  // Only a move waits for the copy of the log, so that a first visit shows its rows sooner.
+  // The copy is awaited only before a move to a newer link. Otherwise it runs in the background, so
+  // that a first visit shows its rows sooner.
   const copied = readingToCopy && keepLog(host, group, signer, readingToCopy)
   if (newer !== undefined) {
     await copied
@@ -117,19 +124,23 @@ async function followOrRepair(
     await markSeen(host, group, readings)
     return readings
   }
-  // The link is still the newest. The device may now learn the roster that has announced it.
+  // The link is still the newest. A device that has joined by this link does not know the roster
+  // that has announced it, and learns it here. Any device may learn amendments. `learned` has the
+  // fields of the device's record that must change for that.
   const known = rosterOf(group)
   const announcing = known ?? rosters.find(each => each.link === link)
   const roster = announcing && rosters.reduce(withAmendments, announcing)
   const learned = roster === known ? {} : { roster, ...(!known && { signer }) }
-  // A roster of format 2 may reveal that this person is an owner. She reads again, this time with
-  // the owners' signing key, so that she can repair.
+  // A roster of format 2 may reveal that this person is an owner, and then has the owners' signing
+  // key for her. The registers were opened without that key, and cannot be written. So she stores
+  // the roster and reads again, in order to repair them.
   if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
     await updateGroup(host, group, latest => withLinkState(latest, learned))
     return undefined
   }
   if (roster === undefined || !isOwner(group)) {
-    // Both facts are stored in one write, since a first visit shows no rows until that write ends.
+    // What was learned and what was seen are stored in one write, since a first visit shows no rows
+    // until this check has ended.
     await markSeen(host, group, readings, learned)
     return readings
   }
@@ -278,7 +289,8 @@ export async function repair(reading: RosterReading, roster: Roster): Promise<Ro
 /**
  * Moves the group's record to the roster's link, or marks this person as removed if the roster has
  * no link for her. If the next roster will be in another register, as after a handover, the record
- * remembers the present register as a `Forward`.
+ * remembers the present register as a `Forward`. Members who have been away still look there, so
+ * this device helps to keep it alive (`link-cleanup.ts`).
  */
 function follow(
   host: PeopleHost,
@@ -287,6 +299,8 @@ function follow(
   roster: Roster
 ): Promise<void> {
   return updateGroup(host, group, latest => {
+    // If this person has asked for a new key after losing a device, the roster may grant it. The
+    // new link is then sealed for that key.
     const renewed = afterRoster(latest, roster, host.environment)
     const { keys, former, forwards, invitation } = membershipOf(renewed)
     const { relays, cluster } = latest.invite

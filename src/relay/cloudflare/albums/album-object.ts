@@ -1,8 +1,12 @@
 /**
  * The Durable Object of one *album*, which holds a group's encrypted files. It runs the album's
  * routes on its own SQLite database, and reserves its bytes at the *ledger*, the object that keeps
- * the quotas of all albums. It is separate from the mailbox's object, so that a large transfer
- * delays no append, and so that files which a newer album has borrowed can outlast their mailbox.
+ * the quotas of all albums.
+ *
+ * It is separate from the object of the group's mailbox, which holds the edits, for two reasons. A
+ * large transfer must not delay an edit. And when the group gets a new link, the new album does not
+ * copy the files, but reads them from this one, its *neighbour*. So they must outlast the old
+ * mailbox.
  */
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
@@ -135,11 +139,13 @@ export class AlbumObject {
       offer: growth => ledger.grow(growth, false),
       reserve: async growth => {
         if (this.#bucket.isUnused) {
-          // Anybody can invent an album. A refusal must cost no billed write, so this call only
-          // asks.
+          // Anybody can make up an album's id. The two writes below are billed, so a request that a
+          // quota refuses must not cause them. This first call therefore only asks, and reserves
+          // nothing.
           const offer = await ledger.grow(growth, false)
           if ('reason' in offer) return offer
-          // If this object crashes after the reservation, its alarm gives the bytes back.
+          // The alarm is set before the reservation. If this object crashes between the reservation
+          // and its commit, the alarm gives the bytes back.
           await this.#bucket.replace(idPath, encodeUtf8(id))
           await this.#setAlarm()
         }

@@ -1,8 +1,14 @@
 /**
- * The one Durable Object that knows what all mailboxes may store. This is the escrow method: a
- * mailbox reserves bytes here before it uses them, and gets some headroom. So the quotas hold
- * exactly, and yet most appends, and all reads, do not involve the ledger. A second object of this
- * class does the same for the albums, without headroom.
+ * The *ledger* of a relay on Cloudflare: the one Durable Object that enforces the quotas which span
+ * several mailboxes. A mailbox is a group's log of edits, and each has an object of its own, so no
+ * mailbox knows how much the whole relay or one IP address stores.
+ *
+ * It uses the escrow method. A mailbox reserves bytes here before it uses them, and gets some
+ * *headroom* beyond its size. So the quotas hold exactly, and yet most appends, and all reads, do
+ * not involve the ledger.
+ *
+ * A second object of this class does the same for the *albums*, which hold the groups' files. They
+ * get no headroom. `LedgerClient`, at the end, is the caller's side of both.
  */
 import { assert } from '../../../dynamo/core/errors.ts'
 import type { FileLimits } from '../../albums/limits.ts'

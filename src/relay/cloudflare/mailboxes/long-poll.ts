@@ -1,7 +1,8 @@
 /**
- * Holds a viewer's long poll in the Worker, where waiting is free. A Durable Object would be billed
- * for each second of the wait. So the Worker listens on a socket of the mailbox, and the object
- * hibernates.
+ * Holds a *long poll*, an HTTP request that waits until a group's mailbox changes. A viewer's page
+ * makes such requests. The mailbox lives in a Durable Object, which would be billed for each second
+ * of the wait, while waiting in the stateless Worker is free. So the Worker holds the request, and
+ * listens on a WebSocket of the mailbox. The object hibernates until there is an append.
  */
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -44,6 +45,8 @@ function listen(socket: WorkerSocket, known: string, pollEnd: AbortController): 
     socket.accept()
     socket.addEventListener('message', ({ data }) => {
       const frame = parseRelayFrame(String(data))
+      // The mailbox may have changed before the socket opened, so its listing is asked for once. An
+      // answer without `names` says that it is unchanged. Any other frame means news.
       if (frame?.type === 'hello')
         return socket.send(JSON.stringify({ type: 'list', id: 1, known } satisfies MemberFrame))
       const isUnchanged = frame?.type === 'answer' && frame.names === undefined

@@ -1,11 +1,13 @@
 /**
- * The storage of one mailbox in its Durable Object, with its quotas and its expiry. Cloudflare runs
- * one instance of an object, and SQLite has transactions. So unlike a bucket, this needs no fencing
- * against a second process, and no recovery after a crash.
+ * The storage of one mailbox in its Durable Object, with its quotas and its expiry. A mailbox is a
+ * group's log of encrypted *segments*. On Node.js, mailboxes lie in a bucket, which needs fencing
+ * against a second process, and a recovery after a crash. This needs neither, because Cloudflare
+ * runs one instance of an object, and SQLite has transactions.
  *
  * The *ledger* is the one object that keeps the quotas of all mailboxes (`ledger-object.ts`). A
- * mailbox holds a *reservation* of bytes there, and asks the ledger only when it outgrows that
- * reservation.
+ * mailbox holds a *reservation* of bytes there, with some *headroom* beyond its size, and asks the
+ * ledger only when it outgrows that reservation. The *payer* is the IP address whose quota it
+ * counts against.
  */
 import type { AppendResult } from '../../../dynamo/ports/mailbox.ts'
 import type { SegmentHeader } from '../../../relay-formats/envelope.ts'
@@ -167,10 +169,12 @@ export class StoredMailbox implements SegmentStorage {
     const fitsReservation = storedBytesOf(change.after) <= record.reservation.bytes
     if (verdictAlone.shortage === undefined && fitsReservation) return record.reservation
     if (this.has()) return this.#ledger.reserve(record.id, change)
-    // Anybody can invent a mailbox. A refusal must cost no billed write, so this call only asks.
+    // This mailbox is new, and anybody can make up an id. The two writes below are billed, so a
+    // request that a quota refuses must not cause them. This first call therefore only asks.
     const shortage = await this.#ledger.check(record.id, change)
     if (shortage !== null) return shortage
-    // If this object crashes after the reservation, its alarm gives the bytes back.
+    // The alarm is set before the reservation. If this object crashes between the reservation and
+    // the append, the alarm gives the bytes back.
     this.#tables.write(record)
     await this.#setAlarm(record)
     return this.#ledger.reserve(record.id, change)

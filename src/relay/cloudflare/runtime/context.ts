@@ -1,6 +1,7 @@
 /**
- * The settings and rate limiters that the Worker and the Durable Objects of one isolate share. They
- * outlast an object's hibernation.
+ * The settings and rate limiters that the Worker and its Durable Objects share, if they run in the
+ * same *isolate*, which is one of the JavaScript instances in which Cloudflare runs the code. They
+ * belong to the module, and so outlast an object's hibernation.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Admit } from '../../admission/admit-hook.ts'
@@ -32,9 +33,10 @@ export interface DailyLimits {
 }
 
 /**
- * What a WebSocket message, and a millisecond in an object, count in the daily limit of requests.
- * Cloudflare bills twenty messages as a request, and its free plan has about a second for each
- * request.
+ * How much a WebSocket message, and a millisecond of an object's time, count in the daily limit of
+ * requests. Cloudflare bills twenty messages as one request. Its free plan includes about one
+ * second of an object's time for each request that it includes, so a second counts as a request
+ * too.
  */
 export const requestCost = { message: 0.05, awakeMs: 0.001 } as const
 

@@ -1,6 +1,11 @@
 /**
- * A Durable Object whose WebSockets stay open while it hibernates. It then loses its memory, so each
- * socket carries a snapshot of its handler, and the first event after a wake restores all handlers.
+ * The base class of the relay's Durable Objects that serve WebSockets (`../topic-object.ts` and
+ * `../mailboxes/mailbox-object.ts`).
+ *
+ * Cloudflare bills an object while it is awake, so an idle one *hibernates*: its sockets stay open,
+ * but it loses its memory. Each socket has a *handler*, the object that gets its messages. So that
+ * handlers survive, each socket carries a snapshot of its handler, and the first event after a wake
+ * restores them all.
  */
 import { chunkBytesMax, headerBytes } from '../../../relay-formats/rendezvous.ts'
 import { socketSilenceMsMax } from '../../routes/mailboxes/sockets.ts'
@@ -110,7 +115,11 @@ export abstract class SocketObject<Snapshot> {
     }
   }
 
-  /** Until `work` settles, pings reach the handlers, and the runtime answers none by itself. */
+  /**
+   * Until `work` settles, pings reach the handlers, and the runtime answers none by itself. A
+   * mailbox needs that during an append. Its members take a pong as proof that they have missed
+   * nothing, so no pong may overtake the news of that append.
+   */
   protected answerPingsDuring<Result>(work: Promise<Result>): Promise<Result> {
     if (this.#autoResponseHolds++ === 0) this.#state.setWebSocketAutoResponse()
     const release = (): void => {
