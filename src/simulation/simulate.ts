@@ -1,11 +1,19 @@
 /**
- * Deterministic simulation testing. One run has a cluster, clients, faults and checkers, all drawn
- * from one seed. Safety is checked all along; then faults stop, and the cluster must converge
- * within a bound of virtual time.
+ * Deterministic simulation testing: this file runs one seed, for `dynamesh simulate` and the tests.
+ * The seed decides the *profile* of the run, which is its cluster, its clients and its kinds of
+ * faults (`run/run-profile.ts`). The same options give the same run, event by event.
  *
- * The same options give the same run, event by event. Once faults have stopped nobody reads or
- * writes: hints and anti-entropy alone must make all owners equal; in some runs hints alone, or
- * hints and reads (`healing.ts`).
+ * A run has four phases:
+ * 1. Three workloads call the peers while faults happen: clients of plain keys, a shared set, and
+ *    readers of feeds. The checks see each message, event, disk write and answer.
+ * 2. The faults stop, and all owners must become equal within a bound of virtual time. Nobody
+ *    writes any more, so hints and anti-entropy must do that. Some runs switch anti-entropy off,
+ *    and rely on hints alone, or on hints and read repair (`run/healing.ts`).
+ * 3. The idle cluster must reap its tombstones, if their grace period is short in this run, and
+ *    then be quiet.
+ * 4. The owners' final records are compared with the history of all writes.
+ *
+ * An *excuse* is a known anomaly that a check counts and tolerates (`run/ring-excuses.ts`).
  */
 import { prng } from '../dynamo/core/prng.ts'
 import { emptyRecord } from '../dynamo/core/versions/record.ts'
@@ -65,13 +73,17 @@ class Simulation {
     problem => this.#traceProblem(problem),
     () => this.#faults.victim
   )
+  /** Checks the rules of the protocol whose violation loses no data. */
   readonly #conduct: ConductChecks
   readonly #handoff: HandoffChecks
-  /** Only in runs whose only faults are ring changes. */
+  /** Checks that a ring change makes no read miss a write. Only in runs without other faults. */
   readonly #movedReads: MovedReadChecks | undefined
-  /** Only in runs without disk faults. */
+  /**
+   * Checks that a peer which is cut off still answers for the keys that it has returned before.
+   * Only in runs without disk faults.
+   */
   readonly #shown: ShownChecks | undefined
-  /** Only in runs without disk faults. */
+  /** Checks the order of last-write-wins. Only in runs without disk faults. */
   readonly #lastWrites: LastWriteChecks | undefined
   /** Only in runs that reap tombstones. */
   readonly #deletes: DeleteChecks | undefined

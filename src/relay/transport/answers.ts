@@ -1,6 +1,7 @@
 /**
- * An HTTP answer in a form that any host can send, and the refusals that all routes share. A
- * *refusal* is an error whose message is meant for the member. Its reason labels a metric.
+ * An HTTP answer in a form that both Node.js and a Cloudflare Worker can send, and the refusals
+ * that all routes share. A *refusal* is an error whose message is meant for the member. Its reason
+ * labels a metric.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

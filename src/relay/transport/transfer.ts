@@ -1,6 +1,7 @@
 /**
- * A *transfer* is one HTTP request with its answer, as the routes see it. Each host has a subclass
- * that moves the bytes.
+ * A *transfer* is one HTTP request with its answer, as the relay's routes see it. The routes run
+ * both on Node.js and in a Cloudflare Worker, and each of the two has a subclass that moves the
+ * bytes. A *refusal* is an error whose message is sent to the caller (`answers.ts`).
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { httpRefusal, type Answer } from './answers.ts'

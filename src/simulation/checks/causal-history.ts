@@ -1,13 +1,18 @@
 /**
- * The reference model: every write that a client made, and the whole set of writes that its client
- * had seen. No vectors, no dots: a write is known by its request id, and what it has seen follows
- * from the values that were read, never from a context.
+ * The reference model that the simulator's safety checks compare a cluster with. It records every
+ * write that a simulated client has made, and the whole set of writes that this client had seen
+ * before. A write must supersede exactly those.
  *
- * So it catches a cluster whose contexts are wrong.
+ * The model uses no vector clocks and no dots, on purpose. A write is known by its request id, and
+ * what its client had seen follows from the values that the client has read, never from a context.
+ * So a cluster whose contexts are wrong cannot mislead the model too.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 
-/** What a client knows about a write of its own. */
+/**
+ * What a client knows about a write of its own. `'open'` has no answer yet. `'uncertain'` may or
+ * may not last, as after a timeout. For `'refused'`, the client was told that nothing was written.
+ */
 export type WriteState = 'open' | 'acknowledged' | 'uncertain' | 'refused'
 
 const NOBODY: ReadonlyMap<PeerId, number> = new Map()

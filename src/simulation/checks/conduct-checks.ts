@@ -1,11 +1,22 @@
 /**
- * Checks the protocol's invariants whose violation loses no data. A simulated run passes in each
- * message, event and answer, and gets each violation as a text.
+ * Checks that the peers of a simulation behave as the protocol says, in the cases where a violation
+ * would lose no data, and so would pass the checks of the final state. `../simulate.ts` passes in
+ * each message, event and answer, and gets each violation as a text.
  *
- * Checked in every run, of peers whose ring has not changed for a while: a repair goes to owners
- * only, and "not found" is never the answer of fallbacks alone. Checked in calm runs, whose network
- * is perfect and where at most whole peers come and go: a call succeeds while enough peers are up,
- * a peer that has joined holds what it owns, and nothing is repaired where nothing failed.
+ * Some rules hold in every run. They are checked only for a *steady* peer, whose ring has not
+ * changed for a while, because any other may still act on its former ring:
+ * - A repair goes to owners only.
+ * - "Not found" is never the answer of fallbacks alone.
+ *
+ * Others hold only in a *calm* run, whose network loses nothing, and whose only faults are
+ * `calmKinds`:
+ * - A call succeeds while enough peers are up.
+ * - A peer that has joined holds what it owns.
+ * - Nothing is repaired where nothing has failed.
+ *
+ * Further checks, such as those of handoffs and of member records, are described at their methods.
+ * A peer's `ringPeer` is its protocol state, which the checks read directly. A *copy* is one peer's
+ * record of one key.
  */
 import { toHex, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { covers } from '../../dynamo/core/versions/causal-context.ts'
@@ -102,8 +113,9 @@ export class ConductChecks {
   }
 
   /**
-   * A peer that reports a finished handoff must have processed its ring, and have nothing left to
-   * send to the receiver.
+   * A peer sends `transfer-done` to say that the receiver has all its copies. It must then have no
+   * hint for the receiver. And each copy that it no longer owns must have a hint, or nothing would
+   * ever take that copy to its owners.
    */
   #checkHandoff(from: PeerId, to: PeerId): void {
     if (this.#hasDiskDamage()) return
@@ -162,7 +174,10 @@ export class ConductChecks {
     }
   }
 
-  /** Call when a caller's get has ended. */
+  /**
+   * Call when a caller's get has ended. An answer from `'kept'` is the peer's cached copy, for
+   * which no replica was asked to vouch, so it is not checked.
+   */
   got(call: AskedCall, answer: GetAnswer, record: StoredRecord | undefined): void {
     if (answer.status === 'quorum') this.#checkMissedQuorum(call)
     if (answer.from === 'kept') return
@@ -214,8 +229,9 @@ export class ConductChecks {
   }
 
   /**
-   * The time that `peer` needs to notice a restart. Unless the restarted peer dials it, it must
-   * first detect the dead connection.
+   * The time that `peer` needs to notice that the peer `started` has restarted. A restarted peer
+   * dials its neighbours, which so notice at once. It does not dial a *distant* member, which it
+   * connects to only on demand. Such a member must first detect that its connection is dead.
    */
   #restartNoticedAfterMs(peer: PeerId, started: PeerId): number {
     return this.#cluster.peer(peer).isDistant(started)
@@ -228,9 +244,9 @@ export class ConductChecks {
    * write.
    */
   #checkDurable(call: AskedCall, { durable: isDurable, coordinator, wallTime }: PutAnswer): void {
-    // A server that misses its quorum by a moment has written the put all the same. The caller then
-    // asks a second owner, which may be a tab. That tab counts as the coordinator, but only repeats
-    // the server's write, and answers with a `wallTime` of 0.
+    // One case is allowed although a tab is the coordinator. A server has written the put, and has
+    // missed its quorum by a moment. The caller then asks a second owner, which may be a tab. That
+    // tab finds the server's write, only repeats it, and answers with a `wallTime` of 0.
     const isRepeatedWrite = wallTime === 0
     if (isDurable && isRepeatedWrite) return
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
@@ -278,8 +294,9 @@ export class ConductChecks {
   }
 
   /**
-   * Members that were up and known to the calling peer throughout the call; empty if that is
-   * unclear.
+   * Returns the members that were up, and known to the calling peer, throughout the call. It
+   * returns none if that cannot be told, as in a run that is not calm, and so nothing is demanded
+   * of the call.
    */
   #upThroughout({ peer, askedAtMs }: AskedCall): readonly PeerId[] {
     const lastedMs = this.#cluster.time.nowMs - askedAtMs
@@ -329,7 +346,10 @@ export class ConductChecks {
     else if (status === 'up' && this.#joiningPeers.delete(peer)) this.#checkJoinedWithAllKeys(peer)
   }
 
-  /** A peer that counts for quorums must hold the keys it owns, if other peers hold them. */
+  /**
+   * A peer that has finished joining counts for quorums. So it must hold each write of its keys
+   * that was acknowledged before it started, if another owner holds that write.
+   */
   #checkJoinedWithAllKeys(peer: PeerId): void {
     if (!this.#run.isCalm || this.#run.kinds.includes('crash')) return
     const cluster = this.#cluster
@@ -337,9 +357,10 @@ export class ConductChecks {
     for (const { key, dot, atMs } of this.#acknowledged) {
       const owners = cluster.owners(key, peer)
       if (atMs > beforeMs || !owners.includes(peer) || this.#holds(peer, key, dot)) continue
-      // A vector clock with `contextActorsMax` actors is truncated, and forgets superseded writes.
-      // The newcomer's may be the first that is. A write then counts as lacking only if an owner
-      // still has it as a sibling.
+      // Usually a peer holds a write if its vector clock covers the write's dot. But a clock with
+      // `contextActorsMax` actors is truncated, and forgets superseded writes. The newcomer's clock
+      // may be truncated while those of the other owners are not yet. So with a full clock, a write
+      // counts as lacking only if some owner still has it as a sibling.
       const isFull = (cluster.copy(peer, key)?.context.vector.size ?? 0) >= contextActorsMax
       const isCurrentAt = (owner: PeerId): boolean =>
         cluster.copy(owner, key)?.siblings.some(each => compareDots(each.dot, dot) === 0) === true

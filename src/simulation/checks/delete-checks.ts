@@ -9,6 +9,9 @@
  *
  * Peers measure the grace period in *cluster time*, a clock that they share. Peers that have never
  * met the others have their own cluster time, so their deletes look older by the difference.
+ *
+ * *True time* is the simulator's own clock. The checks follow each peer's disk writes as well as
+ * its events, because a peer may crash between reaping a tombstone and reporting that.
  */
 import { equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { covers, type CausalContext } from '../../dynamo/core/versions/causal-context.ts'
@@ -59,7 +62,10 @@ export class DeleteChecks {
   readonly #reapings = new Map<string, Reaping>()
   /** The virtual time at which each delete was first on a disk, by the delete's dot. */
   readonly #deletedAtMs = new Map<string, number>()
-  /** How far the cluster time of disconnected peers was ahead at each delete. */
+  /**
+   * For each delete, by its dot: how far the cluster time of other peers was ahead of the deleting
+   * peer's. Its tombstone may be reaped that much earlier (`#leadOfOthers`).
+   */
   readonly #leadMs = new Map<string, number>()
   /**
    * The orders to reap that a peer has sent or received, by `orderIdOf`. Each has the key's owners
@@ -67,9 +73,16 @@ export class DeleteChecks {
    * The value is `undefined` once the order is carried out, or if the peer's ring was unknown.
    */
   readonly #orders = new Map<string, readonly PeerId[] | undefined>()
-  /** Peers that are about to put a tombstone back, to answer a retry of a write that it deleted. */
+  /**
+   * The peers that are about to store a reaped tombstone again, for a good reason. A client has
+   * retried an old put that the tombstone had deleted. The peer then restores the tombstone from
+   * its grave, so that the put does not count as a new write.
+   */
   readonly #retried = new Set<PeerId>()
-  /** Copies that were reaped, and that were discarded. */
+  /**
+   * How many copies were reaped, and how many a peer has *discarded* after a long absence, because
+   * the others have deleted and reaped them meanwhile.
+   */
   readonly counts: { reaped: number; discarded: number } = { reaped: 0, discarded: 0 }
 
   constructor(dependencies: DeleteChecksDependencies) {
@@ -113,7 +126,8 @@ export class DeleteChecks {
    * Call when a batch has become durable at a peer, which may end before it can report what it did.
    */
   becameDurable(peer: PeerId, batch: readonly BatchOperation[]): void {
-    // A fallback drops a copy with its last hint; the copy then exists elsewhere.
+    // A batch that touches a hint is no reaping. A fallback drops its copy together with its last
+    // hint, because an owner has that copy now.
     const isHandedOff = batch.some(({ key }) => key[0] === prefixes.hint[0])
     for (const operation of batch) {
       if (operation.type === 'delete' && !isHandedOff) this.#onRowDeleted(peer, operation.key)
@@ -247,7 +261,8 @@ export class DeleteChecks {
     const order = orderIdOf(peer, key, recordHash(record))
     for (const owner of this.#orders.get(order) ?? owners)
       this.#checkOwner(peer, owner, key, record)
-    // If the tombstone comes back and is reaped again, it may have other owners.
+    // The owners that were noted for this order are cleared. If the tombstone comes back and is
+    // reaped again after a ring change, it must be checked against the owners of that time.
     if (this.#orders.has(order)) this.#orders.set(order, undefined)
     else if (owners.length > 1)
       this.#dependencies.found(
@@ -255,7 +270,10 @@ export class DeleteChecks {
       )
   }
 
-  /** Each owner must hold the tombstone, a successor of it, or nothing. */
+  /**
+   * An owner must have had the tombstone, and must hold no value that the tombstone deletes. It may
+   * hold nothing, if it has reaped the tombstone already.
+   */
   #checkOwner(peer: PeerId, owner: PeerId, key: Uint8Array, record: StoredRecord): void {
     const copy = this.#copy(owner, key)
     const known = copy?.context ?? this.#dependencies.everHeld(owner, key)

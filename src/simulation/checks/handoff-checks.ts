@@ -1,17 +1,18 @@
 /**
- * Handoff safety: checks that no peer drops a copy that others still need. When a former owner asks
- * its disk to drop a copy, every owner in its ring must have stored all of it. A peer that has left
- * holds nothing that its successors lack. If its departure was acknowledged, another peer has
- * recorded it on disk.
+ * Checks that no simulated peer drops a *copy*, its record of one key, that others still need.
+ * There are three rules:
+ * - When a former owner asks its disk to drop a copy, every owner in its ring must have stored all
+ *   of that copy.
+ * - A peer that has left holds nothing that its successors lack.
+ * - If a departure was acknowledged, another peer has recorded it on disk.
  *
  * Anything that an owner has ever held counts, even if it is gone there now. Ben's server may have
  * got Ada's copy, and passed it on under a newer ring, by this same rule. Exceptions:
- *
- * - The one damaged disk of a run may have lost what it acknowledged.
+ * - A run may damage the disk of one peer, which may then have lost what it acknowledged.
  * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to
  *   them later.
- * - A copy dropped with its last hint was never owned: the write's coordinator is responsible for
- *   the other owners.
+ * - A fallback drops its copy with its last hint. It has never owned that copy, and the write's
+ *   coordinator is responsible for the other owners.
  * - The coordinator is also responsible for writes that a leaving peer accepted after its handoff.
  *   So drops after it has left are not checked here; lost writes are caught at the end of the run.
  * - Reaped copies, and copies discarded after a long absence, are checked in `delete-checks.ts`.
@@ -45,8 +46,9 @@ export interface HandoffChecksDependencies {
 export class HandoffChecks {
   readonly #dependencies: HandoffChecksDependencies
   /**
-   * The violations among the drops that a disk was asked for, by `copyIdOf`. The peer's next event
-   * about the key says why it has dropped the copy, and only `key-dropped` confirms the violation.
+   * The drops that would be violations, by `copyIdOf`. A drop is judged when the disk is asked for
+   * it, but the disk is not told the reason. Only the peer's next event about the key says that.
+   * `key-dropped` is a handoff, and confirms the violation. A reaping or a discard clears it.
    */
   readonly #suspected = new Map<string, string>()
   /** Peers that had others to give their copies to when they began to leave. */

@@ -20,7 +20,11 @@ import type { AskedCall, GetAnswer, PutAnswer } from '../cluster/client-call.ts'
 
 interface Write {
   readonly coordinator: PeerId
-  /** Names the coordinator in one run and one ring. */
+  /**
+   * The coordinator, with the time of its start and the number of its ring changes. Two writes are
+   * compared only if this text is equal, so a restart or a ring change between them skips the
+   * check.
+   */
   readonly owner: string
   readonly askedAtMs: number
   readonly endedAtMs: number
@@ -33,7 +37,7 @@ export class LastWriteChecks {
   readonly #writes = new Map<string, Write>()
   /** Request ids seen so far: a retry may have been applied by its first attempt. */
   readonly #asked = new Set<string>()
-  /** Rings that each peer has had. */
+  /** How many ring changes each peer has reported. */
   readonly #rings = new Map<PeerId, number>()
 
   constructor(cluster: Cluster, found: (problem: string) => void) {
@@ -51,7 +55,9 @@ export class LastWriteChecks {
     this.#asked.add(request)
     if (status !== 'ok' || dot === undefined || coordinator === undefined || !isFirstAttempt) return
     const { ringPeer, startedAtMs } = this.#cluster.peer(coordinator)
-    // A retry through another owner is answered with the first attempt's dot.
+    // The write counts only if this coordinator has made its dot, and owns the key. A second
+    // coordinator may merely repeat the write of a first, and then answers with the first one's
+    // dot.
     if (
       ringPeer?.member?.operations.mintingId !== replicaOf(dot.actor) ||
       !this.#cluster.owners(key, coordinator).includes(coordinator)

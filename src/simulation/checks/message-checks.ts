@@ -18,6 +18,7 @@ function recordsOf(message: Message): readonly StoredRecord[] {
   return 'record' in message && message.record !== undefined ? [message.record] : []
 }
 
+/** A single value cannot be split, so a record with fewer than two values counts as empty. */
 function bytesIn(record: StoredRecord): number {
   return record.siblings.filter(({ value }) => value instanceof Uint8Array).length < 2
     ? 0

@@ -1,6 +1,9 @@
 /**
- * Checks a converged, idle cluster: no repairs or moves, no unfinished work, and no structure above
- * its limit. A violation would cost an idle cluster traffic or memory for ever.
+ * The check at the end of a simulation that a converged cluster, to which nobody sends calls,
+ * really is idle. It makes no repairs, moves no copies, has no work that never ends, and keeps no
+ * structure above its limit. A violation would cost a real cluster traffic or memory for ever.
+ *
+ * A peer's `ringPeer` is its protocol state, which this check reads directly.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import {
@@ -32,7 +35,8 @@ export async function quietProblems(cluster: Cluster): Promise<readonly string[]
   await cluster.run(queuedMs + calmMs)
   const found = new Set<string>()
   const { observer } = cluster
-  // The operator may evict a lost member only now, which moves copies.
+  // Moving copies is allowed after a ring change. One can still happen now, because the simulated
+  // operator evicts a lost member only some time after the faults have stopped.
   let hasRingChanged = false
   cluster.observer = {
     ...observer,
@@ -59,7 +63,8 @@ function isWork(event: ProtocolEvent): boolean {
 }
 
 /**
- * Samples the idle cluster. Each kind of work must be idle in some sample, and no limit exceeded.
+ * Samples the idle cluster. Periodic tasks keep a peer busy now and then, so each kind of work need
+ * only be idle in one sample. No sample may exceed a limit.
  */
 async function sampledProblems(cluster: Cluster): Promise<readonly string[]> {
   const busy = new Map<string, number>()

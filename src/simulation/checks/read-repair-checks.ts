@@ -1,11 +1,13 @@
 /**
- * Checks that a read repairs stale owners (the Dynamo paper, section 5). Hints and anti-entropy
- * would hide a broken read repair in the final state, so this watches messages. Not checked:
+ * Checks that a simulated read repairs stale owners (the Dynamo paper, section 5). Hints and
+ * anti-entropy would hide a broken read repair in the final state, so this watches the messages.
+ *
+ * The *reader* is the peer that coordinates a get. It sends `fetch` to the owners, and this class
+ * records what each has replied. After the get, an owner whose replies lack a returned sibling is
+ * *stale*, and the reader must send it a repair within `replyWaitMs`. Two cases are not checked:
  * repairs based on replies that arrive after the answer, and reads followed by a ring change.
  *
- * It records what each owner has replied to each reader. After a get, an owner whose replies lack a
- * returned sibling is *stale*, and the reader must send it a repair within `replyWaitMs`. The keys
- * of the maps are their parts, joined by spaces.
+ * Each map's key is a text, such as `READER OWNER KEY`, with spaces between its parts.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import {
@@ -51,6 +53,7 @@ export class ReadRepairChecks {
 
   /** Call when a peer sends a message. */
   sent(from: PeerId, to: PeerId, message: Message): void {
+    // A fetch with a `waitMs` belongs to a watch, and is no read.
     if (message.type === 'fetch' && message.waitMs === 0)
       this.#fetchedKeys.set(`${from} ${message.id}`, toMapKey(message.key))
     else if (message.type === 'fetched') this.#recordReply(to, from, message.id, message.record)
@@ -124,14 +127,15 @@ export class ReadRepairChecks {
     if (isUpToDate()) return
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
-    // A peer whose lost storage comes back gets a new `ringPeer` in the same process. That has none
-    // of the earlier reads, so it owes no repair.
+    // `ringPeer` is the reader's protocol state. A restart replaces it, and so does the return of a
+    // lost disk. The new state has none of the earlier reads, so it owes no repair.
     const { ringPeer } = peer
     cluster.time.after(replyWaitMs, () => {
-      // A peer that lost ownership while the read still listened is not repaired, so check only
-      // under a stable ring.
+      // A read stays open for late replies. If the ring changes meanwhile, the stale peer may no
+      // longer be an owner, and then gets no repair. So this checks only under a stable ring.
       if (steadyMs(reader) < replyWaitMs) return
-      // On a slow link the read may still be fetching a value for the repair.
+      // A read that has answered its caller (`isSettled`) and is still open may be fetching a value
+      // for the repair, which takes long on a slow link.
       const openReads = [...(peer.ringPeer?.reads.byCall.values() ?? [])]
       if (openReads.some(read => read.isSettled)) return
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs

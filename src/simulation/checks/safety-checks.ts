@@ -1,7 +1,6 @@
 /**
  * Safety invariants, checked against the true history of writes (`causal-history.ts`). Whatever
  * fails, these must always hold:
- *
  * - Every value was written by a client.
  * - No value is shown beside one that superseded it (a *false sibling*).
  * - No two writes of a key have the same *dot*, which is a write's event in the vector clock.
@@ -11,10 +10,13 @@
  * was garbage-collected (*reaped*).
  *
  * `simulate.ts` and the workload report what happens, and each report has its own checks:
- *
  * - `becameDurable` follows the disks. It builds the model of each peer's copies.
  * - `sent` and `acknowledged` compare the claims of replicas and coordinators with that model.
  * - `shown`, `listed` and `finalState` compare what is read with the true history.
+ *
+ * A *copy* is one peer's record of one key. A *request* is the id of one put, which its retries
+ * keep. A run may destroy data on the disk of one peer, the *damaged* one, of which less is
+ * demanded.
  */
 import {
   counterOf,
@@ -53,8 +55,9 @@ const ROW = 'r'.charCodeAt(0)
 
 export class SafetyChecks {
   /**
-   * True if records are sent in parts. The part that supersedes old values comes last, so a read
-   * may briefly show a value next to its successor. The final state must not.
+   * True if this run splits large records into several messages, its *parts*. The part that
+   * supersedes old values comes last, so a read may briefly show a value next to its successor. The
+   * final state must not.
    */
   isInParts = false
   readonly problems: string[] = []
@@ -81,8 +84,10 @@ export class SafetyChecks {
     readonly (readonly [key: Uint8Array, record: StoredRecord])[]
   >()
   /**
-   * Writes that a coordinator seems to have sent a second time, by copy and dot. The value is the
-   * dot of the *witness*: the sibling that shows that the coordinator knew the first write.
+   * The suspects of `#checkWrittenOnce`: writes that a coordinator has sent out, and that seem to
+   * repeat a request which it has written before. The key is the copy and the new dot. The value is
+   * the dot of the *witness*, the stored sibling which shows that the coordinator knew that
+   * request.
    */
   readonly #writtenAgain = new Map<string, Dot>()
   /** Deletes that at least one peer has reaped. */
@@ -164,10 +169,17 @@ export class SafetyChecks {
   }
 
   /**
-   * A replica must not write a request again while it holds that write or its successor. Only a dot
-   * never seen before counts as a new write, because a second dot may also arrive from another
-   * replica. Exceptions: a damaged disk forgets writes; a write may be reported after it was
-   * superseded; and within one batch, an earlier write may push a request off the superseded list.
+   * Checks that a retry adds no second write. Ada's put times out, and she repeats it under the
+   * same request id. A replica that still holds the first write, or a sibling that lists it as
+   * superseded, must not give the request a new dot.
+   *
+   * Only a dot that was never seen before counts as new, because another replica may have
+   * coordinated the retry, and have sent its own dot here. There are three exceptions: a damaged
+   * disk forgets writes; a write may be reported after it was superseded; and within one batch, an
+   * earlier write may push a request off the superseded list.
+   *
+   * `isDurable` is false for a record that the coordinator is only sending. The verdict then waits
+   * for `#checkSentAgain`.
    */
   #checkWrittenOnce(
     peer: PeerId,
@@ -186,8 +198,9 @@ export class SafetyChecks {
         (copy !== undefined && covers(copy.context, dot))
       if (isKnownDot) continue
       // A *witness* is a stored sibling which proves that the replica knew the request: it is that
-      // write, or lists it as superseded. The list counts only against the actor's very next write,
-      // because an earlier write of the batch may have shortened it.
+      // write, or lists it as superseded. That list is bounded. If the batch has several writes,
+      // the first may have pushed the request off the list before the second was made. So the list
+      // counts only if the new dot is the actor's very next one.
       const isActorsNextWrite =
         copy !== undefined && counterOf(copy.context, dot.actor) + 1 === dot.counter
       const witness = before.find(
@@ -271,8 +284,9 @@ export class SafetyChecks {
   ): void {
     for (const write of this.#history.of(key)) {
       if (past.has(write.request)) continue
-      // Other peers may acknowledge a retry later, so times are per peer. An acknowledgement in the
-      // very instant in which the read began may have come after it.
+      // Each peer has its own time of acknowledgement, because a retry may be acknowledged later by
+      // other peers. An acknowledgement in the very instant in which the read began may have come
+      // after it, and does not count.
       const hadIt = (peer: PeerId): boolean =>
         (write.acknowledgedBy.get(peer) ?? begunAtMs) < begunAtMs
       const witness = replied.find(peer => hadIt(peer) && !this.#mayHaveForgotten(peer, key))
@@ -318,8 +332,9 @@ export class SafetyChecks {
   }
 
   /**
-   * Checks the owners' final record of a key. It must hold exactly the maximal elements of the true
-   * history: all acknowledged, stored and reaped writes.
+   * Checks the owners' final record of a key. Take all writes that were acknowledged, that the
+   * record has, or that were reaped. The record must hold exactly those of them that no other had
+   * seen, apart from the reaped deletes.
    */
   finalState(key: string, record: WholeRecord): void {
     this.#checkInvented(key, record)
@@ -339,8 +354,8 @@ export class SafetyChecks {
         this.#report(
           `LOST: ${nameOf(write)} was acknowledged, is not in the final state and nobody who wrote it had seen it`
         )
-    // A value that is present and not expected was superseded: by a reaped delete alone, or by
-    // another write.
+    // A value that is present and not expected was superseded. If only a reaped delete had seen it,
+    // it has come back from the dead. Otherwise it is a false sibling.
     const deleted = this.#history.pastOf(reaped.map(({ request }) => request))
     for (const request of present) {
       if (expected.has(request)) continue
@@ -406,8 +421,9 @@ export class SafetyChecks {
     const asked = this.#storeRequests.get(`${sender}>${replica} ${id}`) ?? []
     for (const [key, record] of asked.filter((_, number) => numbers.includes(number))) {
       const durable = this.#everDurable.get(copyName(replica, key)) ?? emptyContext
-      // A write that met two coordinators has two dots. A peer that has reaped the delete of one
-      // acknowledges the other without storing it.
+      // A put that two coordinators have each written has two dots, which are *twins*. Say that
+      // this replica has had one twin, and has reaped the delete of it. It then knows that the
+      // request is deleted, and acknowledges the other twin without storing it.
       const isTwinReaped = ({ request }: Sibling): boolean =>
         this.#dropped.has(copyName(replica, key)) &&
         (this.#dotsByRequest.get(request) ?? []).some(dot => covers(durable, dot))
@@ -476,8 +492,8 @@ export class SafetyChecks {
 }
 
 /**
- * True when all values of a record are in the context. What else the record knows may have been
- * forgotten on the way (`truncated`).
+ * True if the context covers all siblings of a record. The record's own context is not compared,
+ * because a vector clock may be truncated on its way, and then forgets superseded writes.
  */
 export function hasSeen(context: CausalContext, record: StoredRecord): boolean {
   return record.siblings.every(({ dot }) => covers(context, dot))

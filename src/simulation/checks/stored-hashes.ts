@@ -1,9 +1,12 @@
 /**
- * A disk invariant: the stored Merkle hash of each partition equals the hash of that partition's
- * *index rows*, each of which has one key and the hash of its record. Partitions that are marked as
- * outdated or have an unreadable row are skipped. The saved hashes and item counts of each list,
- * its *tally*, must match the list's rows too. These hashes are additive, so stored names call them
- * `sum`.
+ * Checks the Merkle hashes on each simulated disk. A peer stores the hash of each partition, and
+ * updates it as keys change. If that hash were wrong, anti-entropy could take two different
+ * replicas for equal. So this computes each hash anew from the partition's *index rows*, each of
+ * which has one key and the hash of its record. Partitions whose hash is marked as outdated, or
+ * that have an unreadable row, are skipped.
+ *
+ * A peer also saves a *tally* of a list, with its hashes and its item counts, which must match the
+ * list's rows too. These hashes are additive, so stored names call them `sum`.
  */
 import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../dynamo/core/ring/position.ts'

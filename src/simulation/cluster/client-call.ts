@@ -3,6 +3,10 @@
  * and its result or error becomes an *answer* that the checks can inspect. That API gives a context
  * as an opaque token. With the cluster's `seal`, a token is made from a vector clock
  * (`sealContext`), or turned back into one (`openContext`).
+ *
+ * The API also tells a caller less about a write than the checks need, such as its dot and its
+ * coordinator. So a write's answer is built from the protocol's own `PutOutcome`, which the
+ * simulated peer has recorded, and the two are checked against each other.
  */
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { assert, isStoreError, StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
@@ -192,7 +196,8 @@ function answerOfFailedGet(error: StoreError, seal: ContextSeal, bytes: Uint8Arr
   const values = (error.details['values'] ?? []) as readonly Uint8Array[]
   const texts = values.map(value => decodeUtf8(value) ?? '').sort()
   const status = readStatusOf(error.code)
-  // The way out of too many siblings is to merge those that came, with their context.
+  // A get that finds too many siblings fails, but its error has some of them, with their context. A
+  // client gets out of that state by merging those and writing with that context.
   const context =
     status === 'too-large'
       ? readContext(openContext(seal, bytes, error.details['context'] as Uint8Array))
@@ -230,14 +235,18 @@ export interface AskedWrite {
   readonly context: Seen
 }
 
-/** The stored id of a write. The id of an earlier answer stays as it is, also that of a delete. */
+/**
+ * Returns the request id under which a write is stored, which derives from the caller's id and the
+ * value. A client that retries passes the id of an earlier answer. That is a stored id already,
+ * also for a delete, and is returned as it is.
+ */
 export function requestFor(id: RequestId, value: Uint8Array | undefined): RequestId {
   return requestOf(id, value) === id ? id : storedRequest(id, value)
 }
 
 /**
- * What a caller with this context has seen. The context of a record has events, and names no
- * writes.
+ * Turns either form of a context into a `Seen`, which is a vector clock with the request ids of the
+ * writes that the caller has read. A record's context is only the clock, and so gets no ids.
  */
 export function seenIn(given: Seen | CausalContext | undefined | null): Seen {
   if (given === undefined || given === null) return nothingSeen
@@ -270,9 +279,10 @@ export async function writeKey(
       outcome.status === 'ok',
       `a write that ended as ${outcome.status} was told to its caller as a success`
     )
-    // While a caller's retry still reads the key back, the outbox may send the write once more with
-    // its own W, and the outcome is then that of this later attempt. A delete tells its caller no
-    // W.
+    // The W in `outcome` may not be the caller's. While her retry still reads the key back, the
+    // outbox may send the same write once more with a W of its own, and `outcome` is then of that
+    // later attempt. So a put's W is taken from its result. A delete's result has none, so the
+    // outcome's W is capped at what she has asked for.
     const w = 'w' in result ? result.w : Math.min(outcome.w, quorum)
     return { ...outcome, w, context: readContext(openContext(seal, bytes, result.context)) }
   }

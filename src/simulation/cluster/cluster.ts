@@ -8,6 +8,11 @@
  *     await cluster.put(ada, 'cart', 'milk')
  *     cluster.crash(ada)
  *     const { values } = await cluster.get(ben, 'cart')      // ['milk']
+ *
+ * Each call has two forms. `get`, `put` and `list` let time pass until the answer has come.
+ * `startGet`, `startPut` and `startList` only begin the call, so that a workload can have many
+ * under way. A peer's `ringPeer` is its protocol state, which this class reads directly. Its
+ * *entrances* are the peers that it first dials in order to join.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { assert } from '../../dynamo/core/errors.ts'
@@ -627,8 +632,10 @@ export class Cluster {
 }
 
 /**
- * Returns true if `a` must have a connection to `b` once the cluster is at rest. A transient client
- * is in no view, so only it maintains its connections, and never to another transient client.
+ * Returns true if `a` must have a connection to `b` once the cluster is at rest. A peer keeps
+ * connections to all members but the *distant* ones, which it dials only on demand. A transient
+ * client is in nobody's view, so the client's side decides about its connections, and two such
+ * clients are never connected.
  */
 function mustBeConnected(a: RingPeer, b: RingPeer): boolean {
   const isTransient = (peer: RingPeer): boolean =>

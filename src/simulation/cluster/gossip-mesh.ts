@@ -1,10 +1,15 @@
 /**
- * How gossip travels over connections, as gossipsub does it (Vyzovitis et al. 2020): each peer
- * passes a new message on to a few of its connections, its mesh, and tells some of the others every
- * second which messages it has, so that whoever missed one can ask for it.
+ * A model of how gossip travels in libp2p's gossipsub (Vyzovitis et al. 2020). The simulated
+ * network uses it for clusters in which not every peer is connected to every other.
  *
- * The model covers the degrees of the mesh, the flood of an author to all its connections, the
- * memory of what was seen, IHAVE and IWANT. Scores are left out: nobody in a simulation misbehaves.
+ * The author of a message sends it to all its connections. Every other peer passes a new message on
+ * to only a few, its *mesh*. Once a second, in a *heartbeat*, a peer adds connections to its mesh
+ * (GRAFT) or removes some (PRUNE), to keep the mesh at its size. It also tells some connections
+ * outside the mesh which messages it has (IHAVE), so that whoever has missed one can ask for it
+ * (IWANT).
+ *
+ * A message's `name` is its id. Gossipsub's scores of peers are left out, because nobody in a
+ * simulation misbehaves.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { gossipLazyMin, gossipLazyShare } from '../../dynamo/core/limits.ts'

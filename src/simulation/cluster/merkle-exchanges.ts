@@ -1,10 +1,16 @@
 /**
- * Records the anti-entropy of a simulated cluster: the two Merkle trees that were compared, and
- * what was sent because of them. It only reads, so it does not change the run.
+ * Records the anti-entropy of a simulated cluster, so that the demo page can draw it: the two
+ * Merkle trees that were compared, and what was sent because of them. It only reads, so it does not
+ * change the run.
  *
  * The *sender* sends `compare` messages from the root down, the *receiver* answers by `compared`,
  * and the keys that differ travel in `handoff` messages. A *refill* is a comparison that the
- * receiver has asked for, by `transfer-query`.
+ * receiver has asked for, by `transfer-query`, because it lacks the copies of its partitions. It
+ * ends with `transfer-done`.
+ *
+ * The recorder follows one `Comparison` for each pair of peers through three steps. It begins at
+ * the first message. It takes a snapshot of both trees at the first reply that shows a difference.
+ * And it lists the sender's keys when the repair begins, and then marks those that are sent.
  */
 import { wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -102,7 +108,8 @@ export class MerkleRecorder implements ClusterObserver {
     // A comparison is named by its sender and then its receiver, whichever of the two is speaking.
     const isFromReceiver = type === 'compared' || type === 'transfer-query'
     const pair = isFromReceiver ? `${to} ${from}` : `${from} ${to}`
-    // A query is repeated until its refill is done.
+    // The receiver repeats its query until the refill is done. Only the first one begins a
+    // comparison.
     const isRefill = type === 'transfer-query' && this.#comparisons.get(pair)?.isRefill !== true
     const isRootCompared = type === 'compare' && message.prefixes[0]?.depth === 0
     if (isRefill || isRootCompared)
@@ -141,6 +148,11 @@ export class MerkleRecorder implements ClusterObserver {
     comparison.found ??= { sender, receiver, atMs, isRefill, root, keys: this.#keys(sender, root) }
   }
 
+  /**
+   * A `handoff` can play two roles. If `to` has sent the same key before, this is the receiver's
+   * own copy coming back. And if `from` is the sender of a comparison, the keys are a part of its
+   * repair.
+   */
   #handedOff(from: PeerId, to: PeerId, { entries }: MessageOf<'handoff'>): void {
     const handed = new Set(entries.map(({ key }) => keyText(key)))
     const received = this.#comparisons.get(`${to} ${from}`)?.sentKeys

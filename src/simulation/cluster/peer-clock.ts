@@ -1,6 +1,6 @@
 /**
- * The clock of one peer, with drift and skew: its monotonic time may run fast or slow, and its wall
- * time may be anything.
+ * The clock of one simulated peer, with drift and skew: its monotonic time may run fast or slow,
+ * and its wall time may be anything. *True time* is the simulation's own virtual time.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { VirtualTime } from './virtual-time.ts'
@@ -11,8 +11,9 @@ const EPOCH_MS = 1_700_000_000_000
 export class PeerClock implements Omit<Clock, 'schedule'> {
   readonly #time: VirtualTime
   /**
-   * A moment of true time, and what this clock showed then. From there it runs at its rate. During
-   * a sleep that moment lies in the future, so the clock stands still until then.
+   * `#trueMs` is a moment of true time, and `#shownMs` is what this clock showed then. From there
+   * it runs at its rate. During a sleep that moment lies in the future, so the clock stands still
+   * until then.
    */
   #trueMs = 0
   #shownMs = 0

@@ -1,4 +1,8 @@
-/** The dependencies, profile and observer of a simulated peer. */
+/**
+ * The types with which `cluster.ts` sets up a simulated peer. Its *profile* has what may differ
+ * from peer to peer, such as its weight and its limits. Its *observer* is told all that the peer
+ * does. Its dependencies add the simulated time, disk and network.
+ */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { RemoteMailbox } from '../../dynamo/ports/mailbox.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
@@ -12,8 +16,8 @@ import type { SimulatedStorage } from './simulated-storage.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /**
- * Requests that a simulated peer may have in flight: half of what a real one may, so that a flood
- * costs half the time.
+ * How many requests a simulated peer may have in flight. It is half of a real peer's limit, so that
+ * a run which floods a peer past that limit needs only half as many writes.
  */
 export const simulatedInFlightMax = 2048
 
@@ -76,7 +80,10 @@ export interface SimulatedPeerDependencies {
   readonly observer: PeerObserver
   /** True for a message that is lost on its way whatever the network is like. */
   withholds(effect: Extract<Effect, { kind: 'send' }>): boolean
-  /** See `Inspection.hides`. */
+  /**
+   * True for a write that the peer must not show from its memory, so that a read shows what the
+   * replicas really hold.
+   */
   hides(request: RequestId): boolean
   readonly evictAfterMs: number
   readonly tombstoneGraceMs: number

@@ -5,6 +5,11 @@
  * Everything that reaches the peer goes through {@link PeerRun.input}: at once, after a pause, or
  * never, once the run has ended. Then nothing that its code still does has any effect, as if the
  * process were gone.
+ *
+ * The peer is a state machine that emits *effects*, such as a message to send or an event to
+ * report. The `Inspection` hooks see each effect before it is performed, which is how the
+ * simulation watches the peer, and crashes it in the middle of a step. They also give `ringPeer`,
+ * the protocol's state, which the checks read.
  */
 import { outboxPolicy } from '../../app/policy/outbox-policy.ts'
 import { replicaPolicy } from '../../app/policy/replica-policy.ts'
@@ -302,6 +307,9 @@ export class PeerRun {
 
   #network(): JoiningNetwork {
     const { peer, network, observer } = this.#host.parts
+    // The network keeps dialling the peers that this one *wants*. Those always include its
+    // entrances, the peers that it joins by, unless one is a *distant* member, which is dialled
+    // only on demand.
     const wantWithEntrances = (peers: readonly { readonly peer: PeerId }[]): void => {
       const entrances = this.#host
         .entrances()

@@ -1,11 +1,14 @@
 /**
- * Waits until the microtask queue is empty, that is, for the next task. Nothing in a simulation
- * waits for real I/O.
+ * Lets all promises settle between two events of a simulation. The store's code uses promises, so
+ * an event is over only when the microtask queue is empty. JavaScript has no call for that, but the
+ * queue is always empty when the event loop begins its next *task*. So this waits for a task. That
+ * is enough, because nothing in a simulation waits for real I/O.
  */
 
 /**
- * How many tasks are queued at once. A turn of the event loop costs more than most events of a
- * simulation, so this many events share one turn.
+ * How many tasks are queued at once on Node.js. One *turn* of its event loop runs all tasks that
+ * `setImmediate` has queued, and costs more than most events of a simulation. So this many events
+ * share one turn.
  */
 const tasksPerTurn = 64
 
@@ -28,8 +31,9 @@ function nextTask(): () => Promise<void> {
 }
 
 /**
- * Returns a function that resolves in the next task, and that queues `count` tasks at a time. All
- * promises settle between two tasks of one turn too.
+ * Returns a function that resolves in the next task. It queues `count` tasks at a time, and each
+ * task wakes the oldest waiter, if there is one. The runtime empties the microtask queue after each
+ * task, also within one turn, so a caller who waits again can use the next task of that batch.
  */
 function queued(count: number, queueTask: (task: () => void) => void): () => Promise<void> {
   const waiting: (() => void)[] = []

@@ -1,6 +1,8 @@
 /**
- * Caches shared by simulated peers. Computing a ring, decoding a record and verifying a signature
- * are pure functions, so a thousand peers need each result only once.
+ * Caches that all peers of a simulation share, to make large clusters fast. Computing a ring,
+ * decoding a member's signed record and verifying its signature are pure functions. A thousand real
+ * peers would each do that work, but in one process each result is needed only once. A *record*
+ * here is always a member's record, and not a key's.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -79,7 +81,10 @@ function recordCache(
   }
 }
 
-/** Caches valid signatures by array identity. An altered record misses the cache. */
+/**
+ * Caches valid signatures. The key is the signature's array itself, which all peers share for one
+ * record. The signed bytes are compared too, so an altered record is verified anew.
+ */
 function verdictCache(): MemberVerifier {
   const verified = new WeakMap<Uint8Array, { readonly peer: PeerId; readonly bytes: Uint8Array }>()
   return {

@@ -1,13 +1,17 @@
 /**
  * The network between simulated peers, under virtual time. It guarantees no more than the network
  * port does:
- *
  * - A message may be lost, duplicated, reordered or late. It is never altered, and never reaches a
  *   later run of its receiver.
  * - A connection opens after a mutual hello. Each end notices its loss separately, some time later.
- * - A peer keeps redialling the peers that it *wants*. It dials a *distant* member, which is any
- *   other, only when it has a message for that member.
+ *   Until both have, it is *half-open*.
+ * - A peer names the peers that it *wants* to stay connected to, and the network keeps redialling
+ *   those. In a large cluster the other members are *distant*: a peer dials one only when it has a
+ *   message for it, and the connection closes when it is idle.
  * - At the connection limit, the least recently used connection that is not wanted closes.
+ *
+ * There is no object for a connection. Each running peer has a map `open` of the peers that it
+ * believes to be connected to, and two peers are connected while each is in the other's map.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { connectionsMaxNodejs, distantIdleMs, parcelsMax } from '../../dynamo/core/limits.ts'
@@ -154,7 +158,8 @@ export class SimulatedNetwork {
   attach(endpoint: Endpoint): void {
     this.#runs.set(endpoint.peer, { endpoint, open: new Map() })
     this.#mesh?.attach(endpoint.peer)
-    // A new run knows of no refusal, so it does not wait for the pause of the last one.
+    // Two peers that have refused each other wait long before the next dial. A restarted peer knows
+    // nothing of that refusal, so the wait is cancelled.
     for (const other of this.#wanted.get(endpoint.peer) ?? [])
       for (const direction of [link(endpoint.peer, other), link(other, endpoint.peer)])
         if (this.#refused.delete(direction)) this.#dialling.delete(direction)
@@ -451,8 +456,9 @@ export class SimulatedNetwork {
     if (left === undefined || right === undefined) return
     if (!this.#freeConnectionSlot(a) || !this.#freeConnectionSlot(b)) return
     this.statistics.dials += 1
-    // The dialler says hello first, and the answer may depend on who that is. A client always dials
-    // a member. Between two peers of one kind, `a` dials if it wants `b`.
+    // The dialler says hello first, and the answer may depend on who that is, so the direction
+    // matters. A client listens on no address, and so is always the dialler. Between two members or
+    // two clients, `a` dials if it wants `b`, and otherwise `b` does.
     const isDialledByB = left.isClient === right.isClient ? !this.#wants(a, b) : right.isClient
     const isAdmitted = isDialledByB
       ? left.admit(b, right.hello()) && right.admit(a, left.hello(b))
@@ -492,7 +498,7 @@ export class SimulatedNetwork {
       if (usedMs === undefined || !this.#isDistant(peer, other)) return
       const restMs = usedMs + distantIdleMs - this.#time.nowMs
       if (restMs > 0) return this.#closeWhenIdle(peer, other, restMs)
-      // The other end may want it still.
+      // The other peer may still want this connection. `reset` then dials it again.
       this.reset(peer, other)
     })
   }

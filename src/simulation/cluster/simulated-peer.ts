@@ -1,6 +1,12 @@
 /**
- * One peer of a simulated cluster: its storage, its clock, and one run of the store's peer after
- * the other (`peer-run.ts`). It can crash at any effect or pause, and its timers may fire late.
+ * One peer of a simulated cluster, as a machine that outlasts its process. It owns a disk and a
+ * clock, and starts one *run* of the store's peer after the other (`peer-run.ts`).
+ *
+ * It plays two roles. For the faults, it can crash, pause, and fire its timers late. A crash can
+ * come before any *effect*, which is one action of the protocol, such as sending a message or
+ * writing to the disk. For the simulated network it is the `Endpoint`: the methods from `hello` to
+ * `unreachable` pass the network's calls on to the present run, which gets them late if it is
+ * paused.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
@@ -110,7 +116,8 @@ export class SimulatedPeer implements RunHost {
       `cannot start: ${error instanceof Error ? error.message : 'unknown'}`
     )
     this.#end(false)
-    // Its operator does what the message says: moves the damaged storage away.
+    // The disk is too damaged for a start. The error tells an operator to move the storage away,
+    // and the simulation does the same by wiping it.
     if (isStoreError(error) && error.code === 'ERR_RECORD_CORRUPT') this.storage.wipe()
     this.parts.time.after(startAgainMs, () => this.start())
   }
@@ -135,7 +142,10 @@ export class SimulatedPeer implements RunHost {
     await this.#ask(run, peer => peer.stop())
   }
 
-  /** Asks the peer to end; it may end before it answers, and refuse. */
+  /**
+   * Asks the peer to stop or to leave, and then ends its run. The peer may crash before it answers.
+   * It may also refuse, which is only noted in the trace.
+   */
   async #ask(run: PeerRun, ask: (peer: Peer) => Promise<unknown>): Promise<void> {
     try {
       await run.call(ask)

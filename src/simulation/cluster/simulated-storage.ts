@@ -1,14 +1,16 @@
 /**
- * A peer's disk under virtual time. It keeps the contract of the storage port, and its faults are
- * those that the contract allows: slow, failing once or for ever, full, and at a crash the writes
- * that were not acknowledged are lost, or kept, from some point on.
+ * A simulated peer's disk, under virtual time. It implements the storage port, and can have each
+ * fault that the port's contract allows: it is slow, fails once or for ever, or is full. Writes
+ * become durable in order. A crash keeps the earlier ones of the writes that were not acknowledged,
+ * up to some point, and loses the rest. Operations that are pending at a crash never complete.
  *
- * Three faults destroy acknowledged data: unreadable rows ({@link SimulatedStorage.flip}, or a torn
- * write), total loss ({@link SimulatedStorage.wipe}), and rollback
- * ({@link SimulatedStorage.restore}). Reads and scans of an unreadable row fail with its key, as
- * after a checksum error, until it is rewritten.
+ * Three further faults destroy acknowledged data: unreadable rows ({@link SimulatedStorage.flip},
+ * or a torn write), total loss ({@link SimulatedStorage.wipe}), and rollback ({@link
+ * SimulatedStorage.restore}). Reads and scans of an unreadable row fail with its key, as after a
+ * checksum error, until it is rewritten.
  *
- * Operations pending at a crash never complete.
+ * The peer uses the asynchronous methods. The synchronous ones, such as `get` and `rows`, let the
+ * checks look at the disk without a delay or a fault.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -66,7 +68,10 @@ export class SimulatedStorage implements Storage {
   #lastWriteAtMs = 0
   #isUnplugged = false
   #isCopy = false
-  /** Token of the current opener; `undefined` from an unplug until the next open. */
+  /**
+   * An object that stands for the present opening of the disk. It is `undefined` from an unplug
+   * until the next open. An operation fails if the opening has changed since it began.
+   */
   #opening: object | undefined = {}
   /** Factor on all delays. */
   slowness = 1
@@ -94,13 +99,14 @@ export class SimulatedStorage implements Storage {
   }
 
   async open(): Promise<void> {
-    // A crash has closed it.
+    // There is nothing to set up, also after a crash. Only an unplugged disk cannot be opened.
     if (this.#isUnplugged) throw ioError()
     this.#opening ??= {}
   }
 
   async close(): Promise<void> {
-    // The caller has already waited for its writes.
+    // The caller has already waited for its writes. After an orderly close, the files count as this
+    // peer's own, and no longer as a restored copy (`mayBeCopy`).
     this.#isCopy = false
   }
 
@@ -375,14 +381,14 @@ export class SimulatedStorage implements Storage {
 }
 
 /**
- * V8 keeps arrays up to this size in its heap. To ask for their buffer moves them out, which costs
- * more than a copy.
+ * V8 keeps a typed array of up to this size inside its heap. Reading its `buffer` would move it
+ * out, which costs more than a copy. So `stableBytes` copies such an array without looking.
  */
 const inHeapBytesMax = 64
 
 /**
- * Bytes as they are now. A part of a larger buffer may be written over when the buffer is used
- * again, so it is copied.
+ * Returns bytes that will not change. The peer reuses its buffers, so a view of a part of a larger
+ * buffer is copied.
  */
 function stableBytes(bytes: Uint8Array): Uint8Array {
   return bytes.length > inHeapBytesMax && bytes.length === bytes.buffer.byteLength

@@ -1,6 +1,11 @@
 /**
- * Disk fault injection: slow, failing and full disks, data loss, rollback, torn writes and bit
- * flips.
+ * The faults of simulated disks: slow, failing and full disks, data loss, rollback, torn writes and
+ * bit flips. `faults.ts` calls each when its time in the schedule has come.
+ *
+ * A fault gets the `scene`, which has the cluster and the fault's own random generator. It returns
+ * its description for the trace, or `undefined` if it is not possible now. `undoLater` schedules
+ * the end of a fault, and returns its duration as a text. All faults that destroy data hit the same
+ * peer of a run, its *victim*, so that a write with two copies always keeps one.
  */
 import { OpenLoad } from './open-load.ts'
 import {
@@ -96,7 +101,8 @@ export const diskRollback: FaultAction = scene =>
     const isStopped = scene.random.below(2) === 0
     return undoLater(scene, () => {
       if (scene.isOver() || scene.cluster.departed.has(peer.peer)) return
-      // A crash may have come first, and another start.
+      // The peer stops gracefully or crashes, and then gets its old disk. During a graceful stop,
+      // another fault may have crashed and restarted it. A running peer is not rolled back.
       if (isStopped)
         void peer.stop().then(() => (peer.isRunning ? undefined : rollBack(scene, peer, before)))
       else {

@@ -70,8 +70,8 @@ export const linkFaultKinds: readonly FaultKind[] = [
 ]
 
 /**
- * Faults that destroy acknowledged data. All of them hit the same peer of a run, whose clients ask
- * for two copies at least.
+ * Faults that destroy acknowledged data. All of them hit the same peer of a run, and the clients of
+ * such a run ask for at least two copies of each write. So one copy always survives.
  */
 export const damagingKinds: readonly FaultKind[] = [
   'disk-loss',
@@ -83,9 +83,10 @@ export const damagingKinds: readonly FaultKind[] = [
 ]
 
 /**
- * Effects that must occur at least once over many seeds, in this order. An absent member is
- * evicted. A peer of another configuration is refused. A tombstone is reaped. A returning peer
- * discards a copy that the others have deleted and reaped meanwhile. Short-lived peers write one
+ * The outcomes that the report counts beside the faults, and that many seeds together must each
+ * reach at least once. `evicted`: an absent member is evicted. `refused`: a peer of another
+ * configuration is refused. `reaped`: a tombstone is reaped. `discarded`: a returning peer discards
+ * a copy that the others have deleted and reaped meanwhile. `visitors`: short-lived peers write one
  * key.
  */
 export const consequences = ['evicted', 'refused', 'reaped', 'discarded', 'visitors'] as const

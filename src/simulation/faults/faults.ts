@@ -1,6 +1,10 @@
 /**
- * Injects the faults of a schedule into a cluster, one after the other. Every fault ends by itself,
- * and all of them at {@link Faults.stop}.
+ * Injects the faults of a schedule (`fault-schedule.ts`) into a simulated cluster, one after the
+ * other. Every fault ends by itself, and all of them at {@link Faults.stop}, after which the
+ * cluster must converge. Where that needs a human, this file also plays the operator.
+ *
+ * All faults that destroy data hit one peer of a run, its *victim*. A peer's `ringPeer` is its
+ * protocol state.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { isGone } from '../../dynamo/core/members/member-status.ts'
@@ -158,7 +162,10 @@ export class Faults<Kind extends string = FaultKind> {
     if (cluster.vanished.size > 0 && cluster.running().length === 1) cluster.add()
   }
 
-  /** The peer whose disk lost its own member record. */
+  /**
+   * Returns the victim, if a fault has wiped or rolled back its disk. It has then forgotten the
+   * latest version of its own member record.
+   */
   #peerWithLostRecord(): PeerId | undefined {
     return (['disk-loss', 'disk-gone', 'disk-rollback'] as const).some(
       kind => this.#counts[kind] !== undefined
@@ -210,10 +217,11 @@ export class Faults<Kind extends string = FaultKind> {
 
 /**
  * Evicts departed peers as an operator would, in the two cases that the cluster cannot resolve:
- *
- * - No member has heard of the departure, so a joining or lone peer waits for the leaver for ever.
- * - The leaver had lost its disk or rolled it back. Its member record from before that may then
- *   outrank its `left` record, so the others take it for a member that is up, but unreachable.
+ * - No member has heard that the leaver is gone, so the others still list it as `leaving`. A
+ *   joining or lone peer then waits for it for ever.
+ * - The leaver had lost its disk or rolled it back, and so numbered its member records anew. A
+ *   record from before the loss may then have a higher version than its `left` record, so the
+ *   others take it for a member that is up, but unreachable.
  */
 function evictDeparted(cluster: Cluster, withLostRecord: PeerId | undefined): void {
   for (const peer of cluster.running()) {

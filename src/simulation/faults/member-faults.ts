@@ -86,8 +86,9 @@ export const leaveDeserted: FaultAction = scene => {
   const owners = cluster.running().filter(isActiveOwner)
   const [peer] = shuffled(random, owners)
   if (peer === undefined || peer.isPaused) return undefined
-  // A peer with no data or no remaining successor may leave at once; the operator would have to
-  // tell the others.
+  // This fault needs a peer that must wait. A peer with no data, or with no successor that stays,
+  // may finish leaving at once. It is cut off, so nobody would hear of that, and only an operator
+  // could tell the others.
   if (peer.storage.rows(prefixes.row).length === 0) return undefined
   if (!hasStayingSuccessor(peer, owners)) return undefined
   const durationMs = desertedAtLeastMs + drawDuration(scene)
@@ -113,13 +114,16 @@ function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | u
     .filter(isActiveOwner)
   const peer = up[random.below(Math.max(up.length, 1))]
   if (peer === undefined || up.length <= profile.membersMin || peer.isPaused) return undefined
-  // A peer whose view has no remaining member may leave with its data, even if that view is stale.
+  // A peer that sees no staying member takes itself for the last one, and leaves with its data,
+  // even if its view is stale. That loss is allowed, so such a peer is chosen only if it really is
+  // the last one.
   return up.length === 1 || hasStayingSuccessor(peer, up) ? peer : undefined
 }
 
 /**
- * True if the peer's own ring, which may be stale, has a member of `up` to hand off to. A member that
- * was asked to leave is still up while it sends its own writes.
+ * True if the peer's own ring, which may be stale, has a member of `up` to hand off to. A member
+ * that was asked to leave does not count. Its status is still `up` while it sends its own writes,
+ * but it will go too.
  */
 function hasStayingSuccessor(
   { peer, ringPeer }: SimulatedPeer,

@@ -1,12 +1,15 @@
 /**
- * A workload that checks change feeds. Simulated back ends keep a copy of a list by following its
- * feed, through one peer after the other. They crash between handling a page and saving its cursor,
- * and some stay away for longer than a grace period. Whatever happens, each must end with what the
- * owners hold.
+ * A workload of the simulator that checks change feeds. Each *back end* here is a simulated reader,
+ * which keeps a copy of a list by following its feed, through one peer after the other. It crashes
+ * between handling a page and saving its cursor, and may then stay away for longer than tombstones
+ * are kept. Whatever happens, it must end with what the owners hold.
  *
- * One back end follows the list that the simulated clients write, if there is one. The others
- * follow a *quiet list*, in which items come and go. Only there can the list's Merkle hash, by
- * which a cursor names its state, return to an earlier value.
+ * One back end follows the *busy list*, which the simulated clients write, if the run has one. The
+ * others follow a *quiet list*, which this class writes itself. That list is there for one hard
+ * case. A cursor names a state of the list by its Merkle hash. Say that a reader gets a new item,
+ * and crashes before it saves the cursor. The item is then deleted, and its tombstone is reaped, so
+ * the list has the hash of the saved cursor again. The reader must still learn that the item is
+ * gone. Only a list with few writes returns to an earlier hash.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
@@ -138,8 +141,9 @@ export class FeedReaders {
       const expected = maximalSiblings(record)
         .flatMap(({ dot, value }) => (value === undefined ? [] : [formatDot(dot)]))
         .sort()
-      // A feed reads one owner, so it can show a write that no other gets, and that is lost with
-      // that owner's disk.
+      // A feed reads from one owner. So it can show a write that no other owner gets, and that is
+      // then lost with that owner's disk. No record knows such a write, and the key is not
+      // compared.
       const known = [record.context, ...(this.#reaped.get(toMapKey(bytesOfKey(key))) ?? [])]
       const hasLostWrite = siblings.some(
         ({ dot }) => !known.some(context => covers(context, parseDot(dot)))

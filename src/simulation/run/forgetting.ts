@@ -1,10 +1,14 @@
 /**
- * Decides whether a simulation garbage-collects (*reaps*) tombstones, and adapts its faults and
- * clients. `Forgetting` is that mode.
+ * Decides whether a simulated run garbage-collects (*reaps*) tombstones, and adapts its faults and
+ * its clients to that. `run-profile.ts` calls it.
  *
- * The default grace period of a day outlasts any run, so these runs use a minute or two. In
- * `reaping` runs all faults are much shorter than that, so no deleted value may reappear. In
- * `outliving` runs peers are away for longer, and return with values that were deleted meanwhile.
+ * A tombstone is kept for a *grace period*, so that a peer that was away still learns of the
+ * delete. The default of a day outlasts any run. So a run has one of three modes, its `Forgetting`:
+ * - `never`: it has the default grace period, and reaps nothing.
+ * - `reaping`: the grace period is 90 seconds, and all faults are much shorter. So no deleted value
+ *   may reappear.
+ * - `outliving`: the grace period is a minute or two, and peers are away for longer. They return
+ *   with values that were deleted and reaped meanwhile.
  */
 import { tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
@@ -61,9 +65,10 @@ export function drawGrace(random: Prng, forgetting: Forgetting): number {
 }
 
 /**
- * True for a fault that this mode allows. With absences beyond the grace period, the guarantee
- * needs equal monotonic clock rates and punctual timers; wall clocks may be wrong. Disk damage is
- * excluded, because other peers may have discarded the lost data.
+ * True for a fault that this mode allows. An `outliving` run leaves out two groups of faults. A
+ * peer must measure how long it was away, so its monotonic clock must not drift and its timers must
+ * be punctual, although its wall clock may be wrong. And no disk takes damage, because a returning
+ * peer may discard its copies, which could be the only other ones.
  */
 export function isAllowedFault(forgetting: Forgetting, kind: FaultKind): boolean {
   if (forgetting === 'reaping') return shorterThanGrace.has(kind)
@@ -71,7 +76,10 @@ export function isAllowedFault(forgetting: Forgetting, kind: FaultKind): boolean
   return !damagingKinds.includes(kind) && kind !== 'clock-drift' && kind !== 'throttled-timers'
 }
 
-/** Clients that act slowly enough, and delete enough. */
+/**
+ * Adapts the clients to the mode. They pause longer between calls (`thinkMs`), so that the run
+ * outlasts the grace period, and in an `outliving` run they also delete more.
+ */
 export function forgettingWorkload(
   workload: WorkloadProfile,
   forgetting: Forgetting,
@@ -80,7 +88,7 @@ export function forgettingWorkload(
   if (forgetting === 'never') return workload
   if (forgetting === 'reaping') return { ...workload, thinkMs: reapingThinkMs }
   const { clients, keys, operations } = workload
-  // A client's pause is half of the longest on average.
+  // `thinkMs` is the longest pause, and the average is half of it, hence the factor 2.
   const thinkMs = Math.ceil((2 * outlivedGraces * graceMs * clients) / Math.max(operations, 1))
   return { ...workload, keys: keys * 3, deletesPerCent: outlivingDeletesPerCent, thinkMs }
 }

@@ -1,6 +1,8 @@
 /**
- * Chooses a run's repair mechanisms. Hinted handoff, read repair and anti-entropy can hide each
- * other's bugs. So some runs drop the messages of some mechanisms, and the rest must suffice.
+ * Chooses which repair mechanisms a simulated run has, which is called its *healing*. Hinted
+ * handoff, read repair and anti-entropy can hide each other's bugs: if a hint is lost, anti-entropy
+ * repairs the owner all the same. So some runs drop the messages of some mechanisms, and the
+ * cluster must converge by the rest.
  */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Effect } from '../../dynamo/protocol/machine/effect.ts'
@@ -49,7 +51,8 @@ export function isWithheld(
   { lane, message }: Extract<Effect, { kind: 'send' }>
 ): boolean {
   if (healing === 'everything') return false
-  // Read repairs use the request lane.
+  // Both read repairs and hints travel as `handoff` messages. A read repair uses the request lane
+  // of a connection, and a hint the lane for background work.
   if (message.type === 'handoff') return lane === 'request' && healing !== 'reads'
   // Only anti-entropy is dropped, whose Merkle comparisons begin at the root. The comparisons after
   // a change of the ring begin at partitions, and pass.

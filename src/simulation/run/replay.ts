@@ -1,4 +1,7 @@
-/** How to see a run again: the flags of `dynamesh simulate`. */
+/**
+ * Builds the flags of `dynamesh simulate` that repeat a simulated run. A seed decides a run, so a
+ * report of a failure needs only that seed and the options that were given with it.
+ */
 import type { RunInput } from './run-profile.ts'
 
 /**

@@ -1,14 +1,20 @@
 /**
- * What a seed decides about a run before it begins: the cluster, its network and disks, the
- * clients, and which faults may happen.
+ * What a seed decides about a simulated run before it begins: the cluster, its network and disks,
+ * the clients, and which faults may happen. To *draw* a value is to pick it with the seed's random
+ * generator. `random.fork(name)` gives an independent generator for one decision.
  *
- * `drawRun` first draws a general profile. A *calm* run, whose network is perfect, may then be
- * specialised: for short-lived visitors, for slow links, or for ring changes alone. *Healing* says
- * which repair mechanisms are on (`healing.ts`), and *forgetting* whether tombstones are
- * garbage-collected (`forgetting.ts`).
+ * `drawRun` first draws a general profile. One run in ten is *calm*: its network loses nothing, and
+ * at most whole peers come and go, so stricter checks apply. A calm run may then be specialised,
+ * for short-lived *visitors* (`visitors.ts`), for slow links (*lines*), or for *moves*, which are
+ * joins and leaves alone.
  *
- * The order of the draws is a part of each seed's meaning. So some values are drawn even where they
- * are not used.
+ * Two more words name a run's kind. Its *healing* says which repair mechanisms are on
+ * (`healing.ts`). Its *forgetting* says whether tombstones are garbage-collected: `'never'`,
+ * `'reaping'`, or `'outliving'`, in which peers also stay away for longer than tombstones are kept
+ * (`forgetting.ts`).
+ *
+ * A seed must give the same run each time, and each draw changes the later ones of its generator.
+ * So some values are drawn even where they are not used.
  */
 import { contextActorsMax } from '../../dynamo/core/limits.ts'
 import { simulatedInFlightMax } from '../cluster/peer-dependencies.ts'
@@ -129,9 +135,10 @@ function drawUplinks(random: Prng, peers: number): readonly Uplink[] {
 }
 
 /**
- * Frequent reads of fresh writes, with uneven latencies: a bug in a ring change shows only while a
- * message is in flight. Records are small, because over slow links a large, busy record changes
- * faster than its parts can be read.
+ * Specialises a run whose only faults are joins and leaves. A bug in a ring change shows only while
+ * a message is in flight. So its clients read fresh writes often, over links with uneven latencies.
+ * Records are small, because over slow links a large, busy record changes faster than it can be
+ * read.
  */
 function withMoves(profile: RunProfile, random: Prng): RunProfile {
   const busy = random.fork('workload')
@@ -169,17 +176,19 @@ function withUplinks(profile: RunProfile, lines: readonly Uplink[]): RunProfile 
 }
 
 /**
- * A few calm runs have more visitors than a context remembers, even if half of them write through
- * another coordinator.
+ * Draws the number of visitors, which is 0 in most calm runs. Otherwise there are enough to
+ * overflow a key's vector clock, which holds `contextActorsMax` actors, even if half of them write
+ * through another coordinator and so add no actor.
  */
 function drawVisitors(random: Prng): number {
   return random.below(12) === 0 ? 2 * contextActorsMax + random.below(contextActorsMax) : 0
 }
 
 /**
- * A run with visitors and no faults. Permanent clients stay active throughout, and no durable peer
- * coordinates all writes. With many keys, a client returns to a key after its actor was truncated
- * from the context.
+ * Specialises a run for visitors, without faults. No peer is durable, because a durable one would
+ * coordinate all writes, and the visitors would add no actors. The ordinary clients pause long
+ * enough to stay active until the last visitor has gone. With many keys, a client returns to a key
+ * after its actor was truncated from the context.
  */
 function withVisitors(profile: RunProfile, visitors: number, keys: number): RunProfile {
   const { workload, peer } = profile
@@ -215,7 +224,8 @@ function drawGeneralProfile(random: Prng, input: RunInput): RunProfile {
   const kinds = usableKinds(curable(healing, drawn), replicas, peers).filter(kind =>
     isAllowedFault(forgetting, kind)
   )
-  // With disk damage, every write needs two copies and every peer stores data.
+  // A run that damages a disk must be able to recover. So each write asks for two copies, and no
+  // peer is a client that stores nothing.
   const takesDamage = kinds.some(kind => damagingKinds.includes(kind))
   const partBytesMax = drawPartBytes(random.fork('parts'))
   const workload = {
@@ -294,8 +304,10 @@ function drawRunKind(
 }
 
 /**
- * A damaged disk is repaired from a second copy. So a run with one peer or one replica has no
- * faults that destroy data. A run that has them lacks `leave-deserted`, which leaves a peer alone.
+ * Removes the kinds of faults that this cluster cannot survive. A damaged disk is repaired from a
+ * second copy, so a run with one peer or one replica has no faults that destroy data. A run that
+ * does have them lacks `leave-deserted`, in which a leaving peer evicts all others and so is left
+ * alone.
  */
 function usableKinds(
   kinds: readonly FaultKind[],
@@ -418,14 +430,17 @@ function drawPeerProfile(
   }
 }
 
-/** Half of the devices own nothing at first, and again after an eviction. */
+/**
+ * Draws how long a device must be in contact before it owns anything, at first and again after an
+ * eviction. It is 0 for half of them.
+ */
 function drawSettling(random: Prng): number {
   return random.below(2) * random.below(20_000)
 }
 
 /**
- * Draws the shared set. There is none if values are limited to a few hundred bytes, because it
- * would outgrow them.
+ * Draws the profile of the set that `shared-sets.ts` updates. A run with `partBytesMax` has no set,
+ * because its values are limited to a few hundred bytes, which the set would outgrow.
  */
 function drawSet(
   random: Prng,
@@ -465,8 +480,9 @@ function drawList(random: Prng): number {
 }
 
 /**
- * Draws the size of a burst of writes, or 0. It is rare, because it costs as much as five runs. It
- * is more frequent with a single peer, which must refuse the excess writes itself.
+ * Draws the size of a burst of writes that exceeds one peer's limit of requests, or 0 for no burst.
+ * It is rare, because it costs as much as five runs. It is more frequent with a single peer, which
+ * must refuse the excess writes itself.
  */
 function drawBurstSize(random: Prng, peers: number): number {
   return random.below(peers === 1 ? 16 : 60) === 0 ? simulatedInFlightMax * 1.25 : 0

@@ -1,14 +1,21 @@
 /**
- * A workload that checks for lost updates and for monotonic reads, like Jepsen's set test. Callers
- * add elements to one set by `update`, several at once through one peer, and others watch the set.
+ * A workload of the simulator that checks for lost updates and for monotonic reads, like Jepsen's
+ * set test. Callers add unique elements to one set by `update`, several at once through one peer,
+ * and a *watcher* follows the set by `watch`. Some elements are also written as items of a list,
+ * which a second watcher follows by `watchRange`.
  *
  * Whatever happens, the set ends with every element whose update was acknowledged, and with none
- * whose update was refused. No watcher sees an element disappear, unless its own peer has shown it
- * optimistically and then rejected its call. Some elements are also items of a list, which is
- * watched in the same way.
+ * whose update was refused. And no watcher sees an element disappear, unless its own peer has shown
+ * it optimistically and then rejected its call.
  *
- * Three further disappearances are excused, and only counted: see the fields `unacknowledged`,
- * `misdated` and `evicted`. A parameter `shown` is an element, or `shownItem(element)` for an item.
+ * Three further disappearances are known anomalies, which are *excused* and only counted:
+ * - `unacknowledged`: a fallback has shown a write that no owner has, and then crashes.
+ * - `misdated`: a watch drops an old item that an owner lacks, because it was probably deleted. A
+ *   wrong clock can make a new item look old.
+ * - `evicted`: an operator has evicted all members that have the element.
+ *
+ * A string parameter `shown` names what a watch has shown: an element of the set, or
+ * `shownItem(element)` for an item of the list.
  */
 import { isStoreError, type StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -39,9 +46,13 @@ export interface SharedSetProfile {
   /** Fewest copies of an acknowledged element that survive the damage of a disk. */
   readonly copiesMin: number
   /**
-   * The age from which a watch may drop an element. A watch believes an owner that lacks an element
-   * once that is older than half of the tombstones' grace period. A peer that has evicted all
-   * others can be such an owner.
+   * The age from which a watch may drop an element without being reported. It is `Infinity` in most
+   * runs.
+   *
+   * Once an element is older than half of the tombstones' grace period, a watch takes an owner's
+   * word that it is gone, since its tombstone may have been reaped. Normally all owners have it by
+   * then. But in a run where a cut-off peer evicts all others, that peer becomes an owner without
+   * it.
    */
   readonly takenBackAfterMs: number
 }
@@ -222,8 +233,10 @@ export class SharedSet {
         /** By element, how wrong the watcher's clock was when the watch first showed it. */
         const skewsMs = new Map<string, number>()
         for await (const { value = [], from } of watch(api)) {
-          // The owners' answer replaces a cached copy. And an owner that has just lost its disk
-          // shows its empty replica, until the other owners have filled it.
+          // In two cases the watch may show less than before, so nothing is compared. The owners'
+          // answer replaces the peer's cached copy (`'kept'`). Or the peer has just lost its disk,
+          // and so has a new replica id. It then shows its empty replica, until the other owners
+          // have filled it.
           const isReplaced = shown.from === 'kept' && from === 'owners'
           const before = isReplaced || api.replicaId !== replicaId ? [] : shown.value
           replicaId = api.replicaId
@@ -273,8 +286,8 @@ export class SharedSet {
 
   /**
    * True for an element that only evicted members hold. An operator has evicted members that were
-   * only cut off, before they had handed over. The owners that remain count as complete, and a
-   * watch takes back what none of them has.
+   * only cut off, before they had passed their copies on. The remaining owners then count as having
+   * all data, so a watch drops what none of them has.
    */
   #isOnlyAtEvicted(watcher: Peer, shown: string): boolean {
     const statuses = new Map(watcher.members().map(({ peerId, status }) => [peerId, status]))
@@ -283,8 +296,8 @@ export class SharedSet {
   }
 
   /**
-   * True for an item that a watch may drop because of a wrong clock. A watch believes an owner that
-   * lacks an item, if the item seems old.
+   * True for an item that a watch may drop because of a wrong clock. If an owner lacks an item that
+   * seems old, the watch concludes that it was deleted and its tombstone reaped.
    *
    * A young item can seem old in two ways. If the watch has loaded the item from its peer's
    * replica, it goes by the coordinator's timestamp, which may be wrong. If an owner has sent the
@@ -342,7 +355,11 @@ async function* watchSet(peer: Peer): AsyncIterable<Shown> {
     yield { value: union(values), from }
 }
 
-/** Adds the element in the first round only, so that a later round cannot hide its loss. */
+/**
+ * `update` may call its function again, to merge the siblings of a concurrent write. The element is
+ * added in the first call only. If each call added it, a later one would hide that the first write
+ * was lost.
+ */
 function addToSet(peer: Peer, element: string): Promise<PutResult> {
   const toAdd = [element]
   return peer.update(`${name}:${id}`, values =>

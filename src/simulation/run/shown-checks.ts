@@ -1,15 +1,15 @@
 /**
- * Checks the offline cache. Ada's peer has returned (*shown*) a key to her, and is then cut off from
- * all others. It must still answer a get of that key with R=1. So whenever a peer is alone, this check
- * asks it for each key that it has shown.
+ * Checks the offline cache. Ada's peer has returned (*shown*) a key to her, and is then cut off
+ * from all others. It must still answer a get of that key with R=1. So whenever a peer is alone,
+ * this check asks it for each key that it has shown.
  *
  * The check applies only without disk faults, and only between two starts of a peer: a key that was
  * shown just before a crash need not be on disk. That period is the peer's *run*, and is identified
- * by its `ringPeer` object. A peer whose disk is unmounted begins a new run, although its process
- * goes on.
+ * by its `ringPeer` object. That object is the peer's protocol state, which each start makes anew.
+ * So does the return of an unmounted disk, although the process goes on.
  *
- * One failure is excused. Ben deletes a key, and Ada's peer *hands over* the tombstone to new owners.
- * It keeps no cached copy of a delete, so it need not know that key any more.
+ * One failure is excused. Ben deletes a key, and Ada's peer *hands over* the tombstone to new
+ * owners. It keeps no cached copy of a delete, so it need not know that key any more.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { isDeleted } from '../../dynamo/core/versions/record.ts'
@@ -47,8 +47,9 @@ export class ShownChecks {
   }
 
   /**
-   * True for a simulation in which this check applies. One with large records is left out, because
-   * a large copy that the replica dropped is unavailable until it is read back from its new owners.
+   * True for a simulation in which this check applies. One with large records (`partBytesMax`) is
+   * left out. When a peer hands a large record over to new owners, it cannot answer for that key
+   * until it has read the record back from them.
    */
   static isFor({ kinds, partBytesMax }: Pick<RunProfile, 'kinds' | 'partBytesMax'>): boolean {
     return partBytesMax === undefined && !kinds.some(kind => cacheLosingKinds.includes(kind))

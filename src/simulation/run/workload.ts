@@ -6,6 +6,10 @@
  * `Client` decides what to call next. `Workload` makes the calls, records each write in the true
  * history (`../checks/causal-history.ts`), and hands the answers to the safety checks. Every value
  * is unique, so a read tells which writes it has seen.
+ *
+ * The *true history* is the simulator's own record of which writes each writer had seen. A *strict*
+ * call asks for a quorum of owners, and a sloppy one accepts fallbacks too. *Visitors* are
+ * short-lived peers (`visitors.ts`), and the *crowd* is one burst of writes that overloads a peer.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../dynamo/core/identifiers.ts'
@@ -105,8 +109,9 @@ export class Workload {
   }
 
   /**
-   * Sends a burst of writes to an uncached key. Some succeed; the rest must be refused without
-   * effect. It calls the coordinator directly, because the network would spread the burst out.
+   * Sends more writes at once than a peer may have in flight. The key is new, so they all wait for
+   * the disk. Some succeed, and the rest must be refused without effect. They are sent to a
+   * coordinator directly, because the network would spread the burst out.
    */
   #sendBurst(): void {
     const anyone = this.peer(undefined)
@@ -283,8 +288,8 @@ export class Workload {
     quorum: number
   ): void {
     if (answer.status === 'ok') {
-      // Where the coordinator knew fewer peers, its few copies need not survive the damage of a
-      // disk.
+      // A coordinator that knows too few peers lowers W, and succeeds with fewer than `wMin`
+      // copies. If a disk is then damaged, that write may be lost. So it counts only as uncertain.
       if (before !== 'acknowledged')
         write.state = answer.w < this.#profile.wMin ? 'uncertain' : 'acknowledged'
       const { nowMs } = this.#cluster.time
@@ -338,6 +343,7 @@ class Client {
     const key = ownKeys[this.#random.below(ownKeys.length)] as string
     const { deletesPerCent } = workload.profile
     const dice = this.#random.below(100)
+    // The highest values of `dice` delete. The others are rescaled to the range of `#readOrWrite`.
     if (dice >= 100 - deletesPerCent)
       return this.#write(peer, key, this.#knowledgeOf(key), undefined)
     this.#readOrWrite(peer, key, Math.floor((dice * 90) / (100 - deletesPerCent)))
@@ -398,8 +404,8 @@ class Client {
   }
 
   /**
-   * Retries as if the answer had been lost: by then the write may have been superseded, and it must
-   * not come back.
+   * Repeats an acknowledged write later, as a caller would whose answer was lost. Another write may
+   * have superseded it by then, and the repetition must not bring its value back.
    */
   #repeatLater(write: TrueWrite, known: Knowledge): void {
     this.#workload.later(this.#random.below(5000), () => {

@@ -173,7 +173,7 @@ export class GroupPeers {
 
   #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
     // An `invited` peer waits for the founder's data. A link that names an owner (`roster`) was
-    // made by `groups.create`, and so has a founder. If the app has made the link by
+    // made by that owner's device, which is its founder. If the app has made the link by
     // `createInvite`, all devices join it, and nobody's data can be waited for.
     const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
     return {

@@ -218,8 +218,8 @@ class BrowserFiles implements FeatureHooks {
         ...link,
         invite: inviteOf(link.invite)
       })),
-      // A founder may release any file without a reference, since she has seen each entry of the
-      // group from its start. The record also calls a device the founder if it has made a
+      // The garbage collection trusts a founder to have seen each entry since the group began, and
+      // so keeps fewer files in doubt. The record also calls a device the founder if it has made a
       // replacement link (`hasMoved`). Such a device may have missed entries of the old link, so it
       // is no founder here.
       isFounder: record.isFounder && record.hasMoved !== true,

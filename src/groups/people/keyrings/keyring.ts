@@ -167,7 +167,7 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   // Only the keyring vouches for this move, and whoever has stolen one of Ada's devices can write a
   // link of his own into the keyring. So the old link is kept as `Membership.ledFrom`. When Ada
   // later locks the stolen device out, her device follows the signed rosters from that link, and
-  // warns her if they do not lead to the link that it is at.
+  // reports the group as still open to the thief if they do not lead to the link that it is at.
   const leavesOwnedLink = hasNewLink && group.invite.roster !== undefined
   const merged = withMembership(withKeyState({ ...moved, name: label.text }, both), {
     ...(leavesOwnedLink && { ledFrom: membershipOf(group).ledFrom ?? group.invite }),

@@ -1,8 +1,13 @@
 /**
- * The HTTP routes of *albums*, each of which holds one group's files. `relay/albums/README.md`
- * lists them. Each request is admitted within the limits, and then answered by its `Album`. A POST
- * is a part of an upload, or a *statement*, which lists the files that the group still needs. A
- * large transfer first waits for a *permit* (`backpressure.ts`).
+ * The HTTP routes of *albums*, each of which holds one group's files at a relay.
+ * `relay/albums/README.md` lists them. A GET reads the album's state or downloads a file. A POST is
+ * a part of an upload, or a *statement*, which lists the files that the group still needs.
+ *
+ * A *transfer* is one request with its answer, on Node.js or on Cloudflare. Before its `Album`
+ * answers it, a transfer passes three things. The `meter` charges its traffic and its memory to the
+ * caller's IP address, and throws a *refusal* at a limit. The operator's option `admit` may deny
+ * it. And a large transfer waits for a *permit*, which limits how many bytes are in memory at once
+ * (`backpressure.ts`).
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
@@ -111,7 +116,8 @@ export class FileRoutes {
     const permit = await this.#backpressure.acquire(announcedBytes, transfer.signal)
     try {
       const receiving = this.meter.receive(transfer, bodyBytesMax, malformed)
-      // A client that sends slowly loses its permit.
+      // The permit is released early if the body takes long to arrive, so that a slow client does
+      // not hold up the others.
       const cancelPermitTimer = permit.awaitClient()
       const body = await receiving.finally(cancelPermitTimer)
       const fields = await this.#inAlbum<object>(route, transfer, album =>
@@ -125,7 +131,11 @@ export class FileRoutes {
     }
   }
 
-  /** The first chunk is read before the answer begins, so that a missing file gets its status. */
+  /**
+   * Streams a file, one chunk at a time, and each chunk waits for a permit of its own. The first
+   * chunk is read before the answer begins. A file that is missing then still gets an error status,
+   * which could not be sent later.
+   */
   async #download(route: AlbumRoute, name: string, transfer: Transfer): Promise<Answer> {
     this.requests.add('download', 1)
     const offset = Number(route.query.get('from'))
@@ -134,7 +144,8 @@ export class FileRoutes {
     let remainingBytes = bytesOfName(name) - offset
     let permit: Permit | undefined
     const readChunk = async (): Promise<Uint8Array | undefined> => {
-      // The host asks for a chunk only after it has sent the previous chunk.
+      // The HTTP server asks for a chunk only after it has sent the previous one. So that one's
+      // permit and memory are free now.
       permit?.release()
       this.meter.releaseChunk(transfer)
       const isFirstRead = permit === undefined

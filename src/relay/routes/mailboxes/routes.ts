@@ -3,8 +3,10 @@
  * *segments*. A member can list them, wait for a new one by a long poll, read one, append one, and
  * send a request about push notifications.
  *
- * Each request is admitted within the limits (`RequestMeter`), and then answered by the
- * `MailboxServer`. The calls on a mailbox's WebSocket pass the same checks, through `guard`.
+ * A *transfer* is one request with its answer. The `meter` charges its traffic and its memory to
+ * the caller's IP address, and throws a *refusal* at a limit. Then the operator's option `admit`
+ * may deny it, and otherwise the `MailboxServer` answers it. The calls on a mailbox's WebSocket
+ * pass the same checks, through `guard`.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
@@ -65,6 +67,8 @@ export class MailboxRoutes {
 
   /**
    * Runs `work` for a call on a socket, if it passes the checks of a request. Otherwise it rejects.
+   * An `'event'` is news that the relay pushes by itself. The member has made no request for it, so
+   * only `admit` is asked.
    */
   async guard<Result>(
     caller: Caller & SharedTransfer,
@@ -174,8 +178,9 @@ export class MailboxRoutes {
   ): Promise<Answer> {
     const { store } = this.#dependencies
     this.requests.add('read', 1)
-    // A segment's name includes its size, which is charged before the read. A client could make up
-    // any name, so the segment must exist first.
+    // The bytes are charged before they are read, by the size in the segment's name. A client could
+    // make up a name with any size, and so use up the relay's hourly traffic at no cost of her own.
+    // So the segment must exist first.
     if (!(await store.hasSegment(id, name, takesReplaced))) return { status: statuses.gone }
     const bytes = segmentBytesOf(name)
     if (!Number.isInteger(offset) || offset < 0 || offset > bytes) throw malformed()

@@ -1,6 +1,10 @@
 /**
- * Accepts the WebSockets of mailboxes, and applies the limits of traffic and memory to them.
- * `relay/mailboxes/socket-session.ts` speaks their protocol.
+ * Accepts the WebSockets of *mailboxes*, which are the groups' encrypted logs at a relay, and
+ * applies the limits of traffic and memory to them. Each socket gets a `SocketSession`, which
+ * speaks the protocol (`relay/mailboxes/socket-session.ts`).
+ *
+ * The `gate` checks a page's origin, and charges traffic to its IP address. Past a limit it throws
+ * a *refusal*, which ends the socket.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Gate } from '../../admission/gate.ts'
@@ -59,7 +63,11 @@ export class MailboxSockets {
     })
   }
 
-  /** Takes over a socket that was accepted before its host hibernated. */
+  /**
+   * Takes over a socket that is open already. On Cloudflare, an idle Durable Object drops its
+   * memory and keeps its sockets, and this runs when it wakes. The member has had her `hello` by
+   * then.
+   */
   restore(route: SocketRoute, socket: HostSocket, caller: Caller): SocketHandler | undefined {
     return this.#orRefuse(socket, () => this.#serve(route, socket, caller, 'greeted'))
   }
@@ -75,9 +83,11 @@ export class MailboxSockets {
     state: 'new' | 'greeted'
   ): SocketHandler {
     const { store, routes, gate, clock, whileTelling } = this.#dependencies
-    // Each page needs a socket for its edits, so the sockets of rosters must not use up that limit.
+    // Sockets and long polls have separate limits. A roster's socket counts as a long poll, or such
+    // sockets would use up the limit of those that the pages need for their edits.
     const removeListener = routes.addListener(isLongPoll ? 'long poll' : 'socket', address)
-    // Only a refusal aborts the calls under way. A page may send its last edit and close at once.
+    // A refusal aborts the calls under way, but an ordinary close does not. A page may send its
+    // last edit and close at once, and that edit must still be stored.
     const refused = new AbortController()
     const refuse = (error: unknown): void => {
       refused.abort(error)

@@ -1,5 +1,7 @@
 /**
- * Tracks the appends whose bodies are arriving, so that a member can ask for the progress of hers.
+ * Tracks the appends to a mailbox whose HTTP bodies are still arriving. A member who sends a large
+ * one can ask, in a second request, how many of its bytes the relay has got. A `Transfer` is one
+ * such request.
  */
 import type { Transfer } from '../../transport/transfer.ts'
 
