@@ -1,6 +1,10 @@
 /**
  * Implements `Bucket`, an object store, in a folder. It serves a backup on another disk, or a
  * relay's mailboxes.
+ *
+ * An object is a file, and the object's name is its path below `root`. Each operation runs through
+ * `BucketCalls`, which retries it after a transient error, and times an `Attempt` out when it has
+ * been idle for too long. So long operations call `progressed` after each step.
  */
 import { open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join, sep } from 'node:path'
@@ -22,9 +26,9 @@ import type { Remedies } from './remedies.ts'
 /** How often a listing is attempted while objects disappear under it. */
 const listingsMax = 5
 /**
- * A call to a network disk that hangs blocks one of the four threads that Node.js has for files,
- * and cannot be cancelled. So buckets share two permits, and the other two threads stay free for
- * the store.
+ * A call to a network disk that hangs blocks one of the four threads that Node.js has for file
+ * access, and cannot be cancelled. So all folder buckets together make at most two calls at a time.
+ * The other two threads stay free for the peer's own storage.
  */
 const threads = new Semaphore(2)
 /**
@@ -69,6 +73,8 @@ export function folderBucket(root: string, remedies: Remedies): Bucket {
     location: root,
     create: async (name, bytes) => {
       await write(name, bytes, publishOnce)
+      // `publishOnce` silently keeps a file that exists. Only reading the file back tells whether
+      // it has this call's bytes.
       return (await read(name))?.equals(bytes) === true
     },
     replace: (name, bytes) => write(name, bytes, rename),
@@ -114,8 +120,9 @@ async function objectsIn(
     const name = prefix + path.replaceAll(sep, '/')
     const found = await stat(join(root, name)).catch(unlessMissing)
     progressed()
-    // The object was deleted meanwhile, probably by a compaction whose output this listing lacks.
-    // So the listing starts again.
+    // The object was deleted since `readdir`. Probably a compaction has merged it into a new
+    // object, which `readdir` has not seen. This listing would then have neither the old object nor
+    // the new one, so it starts again.
     if (found === undefined && attempt < listingsMax)
       return objectsIn(root, prefix, progressed, attempt + 1)
     if (found?.isFile() === true)

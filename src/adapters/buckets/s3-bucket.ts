@@ -4,6 +4,11 @@
  *
  * An answer counts only if it has the form that S3's reference gives, because a proxy's maintenance
  * page and a login page have the status 200 too.
+ *
+ * Servers use it for an app's uploaded files, for backups and for a relay's mailboxes. A *key* is
+ * the name of an object. The exception is `S3Keys`, which supplies the credentials: a `key` of the
+ * type `S3Credentials` is an access key. `BucketCalls` does the retries and timeouts, and `extraMs`
+ * gives a slow request more time.
  */
 import { hash } from 'node:crypto'
 import { AwsClient } from 'aws4fetch'
@@ -117,8 +122,9 @@ export class S3Bucket {
   }
 
   /**
-   * Returns true only if S3 proves that the object exists. A device drops its only copy on this
-   * answer, so a proxy's page must not pass for the object.
+   * Returns true only if S3 proves that the object exists. A device that has uploaded a file may
+   * drop its own copy once the server says that the file is stored. If a proxy's page with the
+   * status 200 passed for the object, the file would be lost.
    */
   async has(key: string): Promise<boolean> {
     return (await this.#sizeOf(key, false)) !== undefined
@@ -343,7 +349,7 @@ export class S3Bucket {
     readBody: (response: Response, attempt: Attempt) => Promise<Result>
   ): Promise<Result> {
     const send = async (key: S3Credentials, attempt: Attempt): Promise<Response> => {
-      // The signature of S3 leaves the body out.
+      // The signature does not cover the body, so the body is not passed to `sign`.
       const signed = await this.#clientOf(key).sign(url, { method, headers })
       return fetchOnce(signed.url, { method, headers: signed.headers, body: body ?? null }, attempt)
     }
@@ -351,6 +357,8 @@ export class S3Bucket {
     return this.#calls.run(
       async attempt => {
         const response = await send(key, attempt)
+        // If S3 refuses the credentials as stale and the provider has newer ones, the request is
+        // sent once more within this attempt.
         const isRefused = response.status === 400 || response.status === 403
         const code = isRefused ? s3CodeOf(await response.clone().text()) : undefined
         const hasNewKey = staleKeyCodes.test(code ?? '') && (await this.#keys.replace(key))
@@ -395,6 +403,8 @@ async function withText(
 
 /**
  * Returns each way to split the path of the URL into a bucket and a folder, shortest folder first.
+ * In `https://host/a/b`, the bucket may be `/a/b`, or `/a` with the folder `b/`, or the host itself
+ * with the folder `a/b/`.
  */
 function possibleLocationsOf(url: string): BucketLocation[] {
   const { origin, pathname } = new URL(url)
@@ -417,7 +427,11 @@ function expectedDocument(answer: S3Answer, rootName: string): XmlElement {
   return root
 }
 
-/** A server without multipart uploads may ignore the query, and list the bucket. */
+/**
+ * True if the answer to a listing of multipart uploads shows that such a listing is not allowed or
+ * not supported. A server without multipart uploads may ignore the query, and list the bucket
+ * instead.
+ */
 function refusesUploads(answer: S3Answer): boolean {
   const { status, text } = answer
   const code = s3CodeOf(text)

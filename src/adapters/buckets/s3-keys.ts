@@ -22,7 +22,10 @@ interface CachedKey {
   readonly renewAt: number
 }
 
-/** How long a signed URL is valid. An upload must begin within this time of its announcement. */
+/**
+ * How long a signed URL is valid. A device gets such a URL when it tells the server that it wants
+ * to upload a file, and must begin the upload within this time.
+ */
 export const signedUrlMs: number = 15 * 60_000
 /**
  * A signed URL expires with the credentials that signed it. So they are renewed this long before
@@ -30,8 +33,9 @@ export const signedUrlMs: number = 15 * 60_000
  */
 const renewBeforeMs = signedUrlMs + 60_000
 /**
- * How often the provider is asked while the credentials are about to expire, or have no expiry. A
- * provider returns the same ones until minutes before their end.
+ * How often the provider is asked while the credentials are about to expire, or have no expiry. It
+ * has to be asked repeatedly, because a provider keeps returning the old credentials until a few
+ * minutes before they expire.
  */
 const refreshEveryMs = 60_000
 const providerTimeoutMs = 10_000
@@ -64,7 +68,7 @@ export class S3Keys {
   #renewed(): Promise<S3Credentials> {
     return (this.#refreshing ??= this.#callProvider()
       .catch((error: unknown) => {
-        // The provider is unreachable, and the last key is still good.
+        // If the provider fails, the last key is used for as long as it has not expired.
         const last = this.#cached?.key
         if (last === undefined || leftMsOf(last) <= 0) throw error
         return last

@@ -76,7 +76,8 @@ function bucketError(location: string, cause: unknown, remedies: Remedies): Stor
   while (root instanceof Error && root.cause !== undefined) root = root.cause
   const fact =
     status === undefined ? `cannot be reached (${reasonOf(root)})` : `answers ${status} ${s3Code}`
-  // Status 501 (Not Implemented) is no outage, so waiting would never get the app a backup.
+  // Status 501 (Not Implemented) means that the service lacks a call that is needed. Unlike an
+  // outage, that never passes, so it is reported as an error of the configuration.
   const code = status === 501 ? 'ERR_CONFIG' : 'ERR_IO'
   return new StoreError(code, `${location} ${fact.trim()}. ${advice}`, { cause, details })
 }

@@ -1,10 +1,13 @@
 /**
- * Keeps a share of the disk free, the *reserve*, so that a full disk still takes deletes.
+ * Keeps a share of the disk free, the *reserve*, so that a full disk still takes deletes. In
+ * LevelDB a delete is itself a write, so on a disk without any space nobody could delete rows to
+ * make some. `filesystem-storage.ts` calls this class around each opening of LevelDB and before
+ * each commit.
  *
- * Uploads and logs on the same disk ignore the reserve. So once the disk runs low, half of the
- * reserve is held in a *ballast* file of random bytes. When other writers have filled the disk, the
- * ballast shrinks by just as much as the storage needs. If it were released at once, a growing log
- * would take that space too.
+ * Other writers on the same disk, such as uploads and log files, ignore the reserve. So once the
+ * disk runs low, half of the reserve is held in a *ballast* file of random bytes. When other
+ * writers have filled the disk, the ballast shrinks by just as much as the storage needs. If the
+ * whole ballast were released at once, a growing log file would take that space too.
  *
  * Only a compaction frees the space of deleted rows, and it needs space itself. So new values are
  * also refused when they would leave too little for a compaction.
@@ -24,7 +27,7 @@ const LOW_BYTES = 1024 ** 3
  * With more free space, the next check comes after this many committed bytes, or after this time.
  */
 const CHECK_AFTER = { bytes: 1024 * 1024, ms: 10_000 } as const
-/** What a commit may need beyond its rows. */
+/** The disk space that a commit may need beyond the bytes of its rows. */
 const OVERHEAD_BYTES = 64 * 1024
 /** When LevelDB opens, it writes up to two logs of 4 MiB into tables. */
 const OPENING_BYTES = 10 * 1024 * 1024
@@ -88,8 +91,9 @@ export class DiskReserve {
   }
 
   /**
-   * Grows the ballast back. Opening has deleted the output of a failed compaction, whose retry may
-   * fill the disk again.
+   * Grows the ballast back, up to `REOPENING_BYTES`. Opening has freed space, by deleting the
+   * output of a compaction that had failed on the full disk. LevelDB will retry that compaction,
+   * which may fill the disk again. The ballast then has the space for the next opening.
    */
   async afterOpening(): Promise<void> {
     const bytes = Math.min(REOPENING_BYTES, this.#ballastBytesMax) - this.#ballastBytes
@@ -126,7 +130,8 @@ export class DiskReserve {
   }
 
   /**
-   * Frees space for a commit of so many bytes, or throws. After a failed commit LevelDB must be
+   * Frees space for a commit of so many bytes by shrinking the ballast, or throws. Refusing the
+   * commit here is better than letting it fail in LevelDB. After a failed commit LevelDB must be
    * opened again, which a full disk does not allow, and then no row could be read any more.
    */
   async take(bytes: number): Promise<void> {

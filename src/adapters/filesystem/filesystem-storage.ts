@@ -5,6 +5,9 @@
  * - A write is acknowledged after the engine flushed it to the disk; concurrent writes share a
  *   flush (see group-commit.ts). On macOS the engine calls `fsync`, which leaves the data in the
  *   drive's cache: a power cut can lose the last writes there.
+ * - Each row's key and value count towards `bytesMax`. A *batch* is the operations of one `write`
+ *   call, and a `CommitPlan` decides which batches of a commit fit. A row's `text` is its key as a
+ *   string, for use in maps.
  * - The operating system's file lock keeps other processes out and goes away with its process,
  *   however that ends; a second opener within the same process is refused by storage-folder.ts.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller
@@ -113,16 +116,19 @@ class FilesystemStorage implements Storage {
    */
   readonly #damaged = new Map<string, Uint8Array>()
   /**
-   * Caches the sizes of the rows in flight. A larger cache would cost every read more than it
-   * saves.
+   * Caches the sizes of rows that were just read or written, because a commit needs the old size of
+   * each row that it replaces. A larger cache would cost every read more than it saves.
    */
   readonly #sizes = new RowSizes(rowSizesMax / 8)
   /** A Bloom filter, which tells that a row is absent without a lookup in the engine. */
   readonly #absentRows = new AbsentRows(this)
   /** The work of `#withEngine` that is under way. The engine is closed only after it. */
   readonly #engineCalls = new Set<Promise<unknown>>()
+  /** Keeps other storages of this process out of the folder. */
   #claim: FolderClaim | undefined
+  /** Gives the space of deleted rows back to the disk, once `reclaimInBackground` was called. */
   #compactor: GarbageCompactor | undefined
+  /** Notices that the folder or one of its files is deleted or replaced while LevelDB is open. */
   #folderWatch: FolderWatch | undefined
   /** The disk that the storage was on when it was opened first. */
   #disk: bigint | undefined
@@ -226,7 +232,8 @@ class FilesystemStorage implements Storage {
     this.#lifecycle.assertOpen()
     return this.#withEngine(async engine => {
       const next = await engine.compact(after, rowsMax)
-      // A compaction starts a new log. The watch must see it now to notice its loss later.
+      // A compaction makes LevelDB start a new write-ahead log. `#folderWatch` must learn of that
+      // file here, or it could not notice if the file is deleted later.
       this.#folderWatch?.assertIntact()
       return next
     })
@@ -283,7 +290,10 @@ class FilesystemStorage implements Storage {
     return this.#claim?.path ?? this.#location
   }
 
-  /** If the disk was unmounted, the folder would be recreated on the parent file system. */
+  /**
+   * Throws if a second `open` finds the folder's path on another disk than the first did. The disk
+   * was then unmounted, and an empty folder would be created on the parent file system.
+   */
   async #assertDisk(): Promise<void> {
     if (this.#disk === undefined || (await diskOf(this.#location)) === this.#disk) return
     const message = `The disk of the storage ${this.#location} is not there. Mount it again.`
@@ -351,7 +361,8 @@ class FilesystemStorage implements Storage {
     try {
       const engine = await this.#healthyEngine()
       await this.#reserve.beforeCommit(engine).catch((error: unknown) => {
-        // A folder that is gone has no disk to look at.
+        // Checking the free space fails if the folder is gone. `assertIntact` then throws the error
+        // that says so.
         this.#folderWatch?.assertIntact()
         throw error
       })
@@ -387,9 +398,10 @@ class FilesystemStorage implements Storage {
   }
 
   /**
-   * Retries a commit that found the disk full. A compaction that fills the disk fails the next
-   * commit, even a delete. Reopening frees that space, and applying a plan twice is harmless.
-   * Throws `failure` if that does not help.
+   * Retries a commit that found the disk full. When a background compaction of LevelDB fills the
+   * disk, LevelDB fails the next commit, even a delete. Reopening deletes the compaction's
+   * unfinished output, and so frees that space. The failed commit may have reached the disk, but
+   * applying a plan twice is harmless. Throws `failure` if the retries do not help.
    */
   async #retryAfterNoSpace(plan: CommitPlan, failure: unknown): Promise<void> {
     const isNoSpace = (error: unknown): boolean =>

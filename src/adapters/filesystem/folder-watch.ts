@@ -1,10 +1,16 @@
 /**
  * Detects that the folder of an open LevelDB database was deleted, replaced or unmounted.
  *
- * Open files outlive their names, so writes into them still succeed. Therefore LevelDB's
- * write-ahead log is looked up by its path before a commit is acknowledged: it must be the same
- * file as before, and longer. All files in LevelDB's manifest are checked at most once a second,
- * and whenever LevelDB has begun a new log.
+ * A file that is open stays writable after it was deleted. Without this check, a server whose
+ * folder was deleted would go on acknowledging writes, and all of them would be gone at its next
+ * start. Therefore LevelDB's write-ahead log is looked up by its path before a commit is
+ * acknowledged: it must be the same file as before, and longer. All files in LevelDB's manifest are
+ * checked at most once a second, and whenever LevelDB has begun a new log.
+ *
+ * LevelDB keeps its rows in *logs* and in sorted *tables*, whose names have rising numbers. The
+ * *manifest* is the file that lists the current tables, and `manifest.log` is the number of the
+ * oldest log that is still needed. `filesystem-storage.ts` makes a watch each time that it opens
+ * LevelDB, which is its *engine*.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -64,7 +70,10 @@ export class FolderWatch {
     if (this.#isGone || performance.now() >= this.#checkAtMs) this.assertIntact()
   }
 
-  /** Checks only the folder, because an attempt to open the engine again changes the files. */
+  /**
+   * Checks only that the folder is still the same one. Use it after an attempt to open the engine
+   * again, because such an attempt replaces files, and the check of the files would fail.
+   */
   assertFolder(): void {
     this.#failForGoodUnless(this.#stat('.')?.identity === this.#identity)
   }
@@ -86,8 +95,8 @@ export class FolderWatch {
   }
 
   /**
-   * Records the acknowledged log lengths for the next start. To be called while the engine still
-   * holds the lock.
+   * Writes the acknowledged length of each log into the shutdown marker, by which the next start
+   * can tell that a log has lost its end. To be called while the engine still holds the lock.
    */
   async recordShutdown(): Promise<void> {
     const logs = [...this.#files].filter(([name]) => isLog(name))

@@ -57,7 +57,9 @@ export interface CompactedStorage {
   reclaim(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
   /** Rejects if the compaction may have failed. */
   compactRange(first: Uint8Array, last: Uint8Array): Promise<void>
+  /** False if the disk has too little free space for a compaction. */
   hasSpace(): Promise<boolean>
+  /** Is called after garbage was compacted away. */
   reclaimed(): void
 }
 
@@ -92,7 +94,11 @@ export class GarbageCompactor {
     this.#unreviewedBytes += bytes
   }
 
-  /** Call after each commit, also a refused one: less garbage is worth it on a full disk. */
+  /**
+   * Starts a review if one is due. Call it after each commit, also a refused one. A refusal may
+   * mean that the disk is low, and the policy `lowDisk` then compacts ranges that had too little
+   * garbage before.
+   */
   check(): void {
     // A change of policy makes a review due. `#lastReviewPolicy` is `undefined` at the start and
     // after a failed review, so a review is due then too.
@@ -122,7 +128,8 @@ export class GarbageCompactor {
       await this.#compactInherited(this.#inheritedBytes)
       this.#failures = 0
     } catch {
-      // The storage has closed, or its writes report the same failure.
+      // The error is not reported. Either the storage has closed, or the disk has a fault, which
+      // the storage's writes report too. The review is repeated after a backoff.
       this.#lastReviewPolicy = undefined
       const pauseMs = backoffMs(++this.#failures, retryBackoff)
       await this.#pause(pauseMs).catch(() => undefined)
@@ -146,8 +153,8 @@ export class GarbageCompactor {
     try {
       const located = await this.#locate(samples)
       const { rewrittenPerFreed } = this.#policy
-      // A few samples prove little, so a range must have four samples' worth of garbage more than
-      // would pay for its compaction.
+      // The samples only estimate the garbage, and a few of them prove little. So a range must have
+      // more garbage than would just pay for its compaction, by the bytes of four samples.
       const marginBytes = 4 * stepBytes * rewrittenPerFreed
       const fixedBytes = Math.min(overheadBytes, await this.#tableBytes()) + marginBytes
       for (const [from, to] of worthwhileRanges(located, rewrittenPerFreed, fixedBytes)) {
@@ -229,7 +236,8 @@ function* worthwhileRanges(
     for (let to = from; to < samples.length; to++) {
       const { offsetBytes, bytes } = samples[to] as Located
       const spanBytes = offsetBytes - startBytes
-      // A stray sample must not draw the live rows behind it into a range.
+      // The range ends where the next sample lies too far off. Otherwise one distant sample would
+      // pull all the live rows before it into the range.
       if (spanBytes > Math.min(spanBytesMax, earnedBytes + fixedBytes / 4)) break
       earnedBytes += bytes * rewrittenPerFreed
       // The gain is what the garbage so far allows to be rewritten, less what the range rewrites.

@@ -8,7 +8,11 @@
  * again before the next write. The caller does that.
  *
  * Beside the rows, the database has their *total*: the bytes of all keys and values, which each
- * commit updates for the storage's limit.
+ * commit updates for the storage's limit. Bytes that count towards the total are *accounted bytes*.
+ * They leave out the checksum that each stored value begins with.
+ *
+ * `filesystem-storage.ts` is the caller. LevelDB has two kinds of log: the write-ahead log with the
+ * commits, and an *info log*, which is a text file of diagnostics.
  */
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -23,7 +27,10 @@ import { readPage, type Level } from './level-page.ts'
 import { openTables } from './open-tables.ts'
 import { nameEngineFiles } from './traced-engine.ts'
 
-/** First byte of every key: what the row is. */
+/**
+ * The first byte of every key in LevelDB says what is stored there: this file's own metadata, a row
+ * of the storage, or the copy of a damaged row that was kept for inspection.
+ */
 const Space = { meta: 0, row: 1, damaged: 2 } as const
 const TOTAL_KEY = Uint8Array.of(Space.meta, 1)
 /**
@@ -39,8 +46,9 @@ const INFO_LOGS = [INFO_LOG, 'LOG.old']
 export const rowsFolder = 'rows'
 
 /**
- * A commit with a value above this size uses an `ArrayBatch`. Smaller rows make so much JavaScript
- * garbage that LevelDB's chained batch is soon collected.
+ * A commit with a value above this size uses an `ArrayBatch`, because LevelDB's chained batch holds
+ * native memory for its rows until it is garbage collected. For smaller rows that is no problem:
+ * they make so much JavaScript garbage that a collection soon comes.
  */
 const largeRowBytes = 4096
 
@@ -70,8 +78,9 @@ export interface RowCount {
 export class LevelEngine {
   readonly #level: Level
   /**
-   * Repairs, plus unreadable log sections that LevelDB skipped, between the last commit and this
-   * open.
+   * Above 0 if rows may have been lost since the last commit. It counts the unreadable sections of
+   * the write-ahead log that LevelDB has skipped while it opened, plus 1 if a repair has left its
+   * marker.
    */
   readonly recovered: number
   #hasRepairMarker: boolean
@@ -86,7 +95,8 @@ export class LevelEngine {
   static async open(folder: string, mayCreate = false): Promise<LevelEngine> {
     const path = join(folder, rowsFolder)
     const { ClassicLevel: Constructor } = await loadEngine()
-    // Do this before constructing the engine, which starts to open at the next await.
+    // LevelDB starts a new info log when it opens, so the old one is identified first. That must
+    // happen before the engine is constructed, because it starts to open at the next await.
     const before = await inodeOf(join(path, INFO_LOG))
     // Uncompressed, so that a flipped bit damages one row, which its checksum finds, and not a
     // whole block.
@@ -284,6 +294,7 @@ export async function loadEngine(): Promise<typeof import('classic-level')> {
     // A native module cannot be bundled. Turbopack reads this comment too.
     return await import(/* webpackIgnore: true */ 'classic-level')
   } catch (cause) {
+    // This call does nothing at run time. It makes Next.js copy the engine into a build.
     nameEngineFiles()
     // The runtime's own words name the cause, such as a permission that Deno was not given.
     const [reason] = String(cause).split('\n')

@@ -1,10 +1,13 @@
 /**
  * Pauses storage work while new connections wait to be accepted. Node.js accepts one connection in
- * each iteration (*round*) of its event loop. After a deploy a thousand tabs connect, and the
- * startup work makes a round take 80 ms. A health check would then wait behind them for ten
- * seconds. Scans and commits drive that work, so pausing them keeps the rounds short.
+ * each iteration (*round*) of its event loop. Say that a thousand tabs reconnect after a deploy,
+ * while the server's startup work makes a round take 80 ms. The connection of a health check would
+ * then wait in the backlog for ten seconds or more. Scans and commits drive that work, so pausing
+ * them keeps the rounds short.
  *
  * A process has one loop, so all its storages share this state.
+ *
+ * An app's server turns the pauses on while it starts, with `giveWayToConnections`.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setImmediate } from 'node:timers'

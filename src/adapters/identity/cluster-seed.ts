@@ -14,11 +14,14 @@ const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }
 export type Scrypt = (password: string, salt: string, options: typeof cost) => Promise<Uint8Array>
 
 /**
- * A person may have made the secret up, so scrypt stretches it. The exception is the secret of an
- * invite, after which its cluster is named. `createInvite` gives it 125 random bits, for which
- * HKDF-Extract (RFC 5869) is enough. A weak secret does not take this fast path by accident,
- * because no call names a cluster after a secret that the caller chose. She would have to build
- * such a link herself, with its checksum.
+ * Returns the seed. A person may have made the secret up, so scrypt stretches it, which makes
+ * guessing slow.
+ *
+ * The exception is the secret in a group's invite. `createInvite` gives it 125 random bits, for
+ * which the fast HKDF-Extract (RFC 5869) is enough. Such a secret is recognised by the cluster's
+ * name, which `inviteClusterOf` derives from the secret. A weak secret does not take this fast path
+ * by accident, because no call derives a cluster's name from a secret that the caller chose. A
+ * caller would have to build such an invite by hand, with its checksum.
  *
  * Spaces around the secret do not count.
  */

@@ -11,6 +11,10 @@
  * - The *reserve* is a record of filler bytes, which is deleted at the quota to make space for
  *   deletes.
  *
+ * The *total*, or *accounted bytes*, is the size of all keys and values, which counts against the
+ * storage's limit. A row's `text` is its key as a string. The *quota* is the browser's own limit
+ * for the site.
+ *
  * The object store `meta` holds the epoch, the reserve, whether the storage is open, whether rows
  * were lost, and rows that were found damaged.
  *
@@ -54,10 +58,14 @@ export const SMALL_ROW_BYTES_MAX = 2048
 /**
  * How a commit is fenced, so that it fails if another opener has taken over:
  *
- * - `key`: by a unique key ({@link passFence}). That nearly doubles the time of a commit.
- * - `seal`: by the log. A new opener *seals* the log: it adds an empty entry under the next number.
- *   The old opener's commit adds its entry under that same number, and so fails.
- * - `epoch`: the commit waits to read the stored epoch, which needs no free space.
+ * - `key`: a new opener stores the old epoch as a key in `meta`. The commit tries to add its own
+ *   epoch as a key, which fails if that key exists ({@link passFence}). That nearly doubles the
+ *   time of a commit.
+ * - `seal`: a new opener *seals* the log, by adding an empty entry under the next number. The old
+ *   opener's commit adds its entry under that same number, and so fails. This costs nothing, but
+ *   protects only a commit that appends to the log.
+ * - `epoch`: the transaction stays open until it has read the stored epoch, and is aborted if that
+ *   has changed. It is used at the quota, because it needs no free space.
  */
 type Fence = 'key' | 'seal' | 'epoch'
 
@@ -68,7 +76,7 @@ export interface RowChange {
   readonly value: Uint8Array | undefined
   /** Accounted bytes of the row so far, 0 when absent. */
   readonly bytesBefore: number
-  /** The row so far, if it was found damaged. It is quarantined. */
+  /** The bytes of the row so far, if they were found damaged. The commit keeps them in `meta`. */
   readonly damaged: Uint8Array | undefined
 }
 
@@ -82,7 +90,9 @@ export interface DatabaseOptions {
   readonly onLost: (database: IndexedDbDatabase) => void
   /** Is told how far the rebuilding of an earlier database has got. */
   readonly logger: Logger | undefined
-  /** A reader that may know most of the log already. */
+  /**
+   * The reader of the log that the web page has already used, and which has cached most entries.
+   */
   readonly logReader?: LogReader | undefined
 }
 
@@ -105,8 +115,12 @@ export class IndexedDbDatabase {
   #hasReserve: boolean
   /** False while there is surely no large row, which saves a read one of its two requests. */
   #hasLargeRows: boolean
+  /** True once a page was found damaged. From then on this connection refuses reads and commits. */
   #isDamaged = false
-  /** A commit of large rows. Reads wait for it, or they would see only a part of it. */
+  /**
+   * The commit under way, if it has large rows. Reads wait for it. Otherwise they could see its
+   * large rows on the disk before its small rows are in the log in memory.
+   */
   #largeCommit: Promise<unknown> | undefined
 
   private constructor(
@@ -240,9 +254,14 @@ export class IndexedDbDatabase {
     const { rows, large, freedSmallBytes } = splitBySize(changes)
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freedSmallBytes)
-      // With the reserve, the checkpoint keeps pace with this commit. Without the reserve the
-      // database is at its quota: deletes skip the checkpoint, which would take the space that is
-      // left, and a put runs the checkpoint to its end, to free all the space that it can.
+      // Before a commit adds to the log, it does a share of the checkpoint's work. There are three
+      // cases:
+      // - The reserve exists, which is the usual case. The share is in proportion to this commit's
+      //   bytes, so the checkpoint keeps pace with the writes.
+      // - The reserve is gone, so the database is at its quota, and this commit only deletes. It
+      //   skips the checkpoint, which would take the space that is left.
+      // - The reserve is gone, and this commit has a put. It runs the checkpoint to its end, to
+      //   free all the space that it can.
       if (this.#hasReserve || !isDeleting)
         await this.#log.advanceCheckpoint(
           this.#connection,
@@ -253,6 +272,8 @@ export class IndexedDbDatabase {
       this.#hasReserve = true
       this.hasLostRows = false
     } catch (error) {
+      // A commit that only deletes is tried again in the space of the reserve. If it deletes only
+      // large rows, it writes no log entry at all.
       if (!isQuotaExceeded(error) || !isDeleting) throw error
       await this.#releaseReserve()
       await this.#apply({
@@ -317,7 +338,10 @@ export class IndexedDbDatabase {
     await committed
   }
 
-  /** Deletes the reserve. Its absence also makes the next opener check and count all records. */
+  /**
+   * Deletes the reserve. An opener that finds no reserve does not trust the total in the log, and
+   * checks and counts all records (`recovery.ts`).
+   */
   async #releaseReserve(): Promise<void> {
     if (this.#hasReserve)
       await this.#fencedWrite(
@@ -358,7 +382,8 @@ export class IndexedDbDatabase {
       await done
     } catch (error) {
       abort(transaction)
-      // An opener that shares this epoch has written the next entry of the log.
+      // A `ConstraintError` means that a fence has held: another opener has taken the number of
+      // this log entry, or has stored this epoch as a key.
       throw error instanceof DOMException && error.name === 'ConstraintError'
         ? this.#fencedError(false)
         : error
@@ -373,7 +398,8 @@ export class IndexedDbDatabase {
 
   /**
    * After a damaged page any row may be missing. Nothing is served until the next opener has
-   * dropped the page and reported the loss.
+   * dropped the page and reported the loss. The reserve is deleted here because that makes the next
+   * opener check all records.
    */
   async #handleDamagedPage(error: unknown): Promise<never> {
     if (!(error instanceof DamagedPage)) throw error
@@ -394,8 +420,8 @@ export class IndexedDbDatabase {
 
 interface Commit {
   /**
-   * What is logged, if anything. A large row is logged as absent, which hides a small one of its
-   * key.
+   * The rows of the log entry, or `undefined` if no entry is written. A large row is logged as
+   * absent, which hides an earlier small row with the same key.
    */
   readonly rows: readonly PackedRow[] | undefined
   readonly large: readonly (readonly [text: string, change: RowChange])[]
@@ -458,8 +484,9 @@ function passFence(meta: IDBObjectStore, epoch: number): void {
 }
 
 /**
- * A database of the first format gives way to an empty one. The storage then fills that from the
- * copy.
+ * Connects to the database. If it has the first stored format, its rows are first moved to a
+ * temporary copy, and an empty database of the current format replaces it. `indexeddb-storage.ts`
+ * then fills the new database from the copy.
  */
 async function connectCurrent(
   { name, epoch, logger }: DatabaseOptions,
@@ -524,8 +551,9 @@ async function tryAcquireEpoch(
       }
       if (ownEpoch !== undefined || !hasSpace) return found
       await Promise.all([
-        // The last opener is fenced even after a clean close, because an opener at the quota could
-        // not record that it is open.
+        // The previous epoch is stored as a key, for `passFence`. That is done even if `open` is
+        // absent, as after a clean close, because an opener at the quota had no space to write
+        // `open`, and may still be running.
         meta.put(0, epoch - 1),
         meta.delete(IDBKeyRange.upperBound(epoch - FENCES_MAX)),
         meta.put(epoch, 'epoch'),

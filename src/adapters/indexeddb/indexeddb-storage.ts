@@ -20,6 +20,14 @@
  * An *opener* is a tab's use of the storage from `open` to `close`, and its *epoch* is its fencing
  * token. This file does the locking, batching, byte accounting and reconnecting.
  * `indexeddb-database.ts` has the transactions.
+ *
+ * Small rows are appended to a write-ahead log in the database, and *checkpoints* move them into
+ * *pages*, which are records of many sorted rows. A row's `text` is its key as a string. The
+ * storage is made in three ways:
+ *
+ * - `indexedDbStorage` takes the Web Lock itself.
+ * - `leasedStorage` is for the leader of a site's tabs, which holds the lock already.
+ * - `borrowedStorage` is for a tab that opens the storage of a closed tab, to send its writes.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -136,8 +144,9 @@ export function leasedStorage(
 }
 
 /**
- * The storage of a closed tab, whose writes this tab sends. If this tab is frozen meanwhile, it
- * releases its lock for good, so that another tab can send them, or delete them at a sign-out.
+ * Opens the storage that a closed tab has left, so that this tab can send the unsent writes in it.
+ * If the browser freezes this tab meanwhile, the storage releases its lock for good. A frozen tab
+ * would otherwise keep other tabs from sending those writes, or from deleting them at a sign-out.
  */
 export function borrowedStorage(name: string, { bytesMax }: IndexedDbStorageOptions): Storage {
   const storage = new IndexedDbStorage(
@@ -164,7 +173,9 @@ class IndexedDbStorage implements Storage {
     answersPerTurn: 128
   })
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
+  /** Caches the sizes of rows, because a commit needs the old size of each row that it replaces. */
   readonly #sizes = new RowSizes()
+  /** A Bloom filter, which tells that a row is absent without a request to IndexedDB. */
   readonly #absentRows = new AbsentRows(this)
   /** Rows found damaged, by key text: to be quarantined when they are overwritten. */
   readonly #damaged = new Map<string, Uint8Array>()
@@ -217,7 +228,8 @@ class IndexedDbStorage implements Storage {
       }
     })
     this.#scheduleIdleStep(IDLE_MS)
-    // Where release 0.9.0 has forgotten a storage, the indexes of that storage are still there.
+    // The sorted indexes of a storage are in a database of their own. Release 0.9.0 left that
+    // database behind when it deleted a storage, so indexes without a storage are deleted here.
     void deleteIndexes((_location, isStorageThere) => !isStorageThere)
     void this.#queryPersistence('persisted')
   }
@@ -287,8 +299,9 @@ class IndexedDbStorage implements Storage {
       this.#lifecycle.assertOpen()
       return this.#withReconnect('read', database => database.chunk(wanted))
     }
-    // A chunk's rows share a buffer. Only the peer's engine reads a leased storage. Any other
-    // reader may transfer the buffer of one row, and so gets copies.
+    // A scan reads its rows in *chunks*, and the rows of a chunk share one buffer. A reader that
+    // transferred the buffer of one row, as to a worker, would take the other rows with it. So
+    // readers get copies, except that of a leased storage, which is always the peer's own engine.
     const isLeased = this.#lockHolder !== undefined
     yield* scanChunks(range, next, (key, row) =>
       this.#verifiedValue(key, isLeased ? row : row.slice())
@@ -310,8 +323,11 @@ class IndexedDbStorage implements Storage {
   }
 
   /**
-   * Guards against Chromium's torn log after a crash (`chromium-log.ts`). It is only a precaution:
-   * the storage still works if it fails, for example at the quota.
+   * Chromium keeps a log of its own below IndexedDB. A crash can leave half a record at its end,
+   * over which a later start would delete all databases of the site. So if the last opener did not
+   * close the storage, Chromium is made to begin a new log (`chromium-log.ts`). That is skipped
+   * where the browser has surely kept running: after a reload, and after a takeover from another
+   * tab. It is only a precaution: the storage still works if it fails, for example at the quota.
    */
   #ruleOutTornLog(wasLeftOpen: boolean): void {
     const checked = checkedStorages()
@@ -545,7 +561,10 @@ class IndexedDbStorage implements Storage {
   }
 }
 
-/** The accounted size of a row. Of a row that cannot be read, only that it is large is known. */
+/**
+ * The bytes of a row's key and value. A row that the browser cannot read has an unknown size, but
+ * is always a large one, so it counts as the smallest large row.
+ */
 function rowBytes(key: Uint8Array, row: Uint8Array | undefined): number {
   if (row === unreadableRow) return SMALL_ROW_BYTES_MAX + 1
   return row === undefined ? 0 : key.length + valueBytesOf(row)

@@ -40,7 +40,8 @@ export class LogReader {
   async read(connection: IDBDatabase, seen?: LogRecord): Promise<LogEntries> {
     const known = this.#known
     const hasSeenKnownLast = known !== undefined && isSame(seen, known.last)
-    // The last known entry is fetched again to compare it, unless the caller has just done that.
+    // This reads the numbers of all entries, the contents of the new ones, and `first`. The last
+    // known entry is fetched again to compare it, unless the caller has just done that.
     const [numbers, records, stored = 0] = await reading(
       connection,
       ['log', 'meta'],
@@ -73,8 +74,9 @@ export class LogReader {
     if (known?.first !== first) this.pages.clear()
     if (known !== undefined) {
       const isSameDatabase = hasSeenKnownLast || isSame(recordAt(known.last.number), known.last)
-      // Read all entries again, without the cache. A damaged entry is dropped for good, so only a
-      // read of the disk may call one damaged.
+      // The cache was dropped above, so this call reads all entries from the disk, and recurses no
+      // further. That is also done if an entry seems damaged. Recovery deletes a damaged entry for
+      // good, so that verdict must not rest on the cache.
       if (!isIntact || !isSameDatabase) return this.read(connection)
     }
     if (isIntact && records.length > 0)

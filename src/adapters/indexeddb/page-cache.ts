@@ -47,10 +47,13 @@ export class PageCache {
   }
 
   /**
-   * Call this before a read of the disk. The returned function caches a page that the read has
-   * found as the first one from the key `from` on, so the page also proves that no key lies between
-   * `from` and its first row. It does nothing if a checkpoint has come between. `isEarly` is true
-   * for reads before the peer runs, which may cache more pages.
+   * Call this before a read of the disk, and give each page that the read finds to the returned
+   * function, which caches it. `from` is the key at which the read has looked for the page. Say
+   * that a read from "c" finds a page that begins with "f". Then there is no row from "c" up to
+   * "f", so the cached page answers for those keys too.
+   *
+   * The function does nothing if a checkpoint has come between, because the page may be stale.
+   * `isEarly` is true for reads before the peer runs, which may cache more pages.
    */
   filler(isEarly = false): (from: string, rows: readonly PackedRow[]) => void {
     const invalidations = this.#invalidations

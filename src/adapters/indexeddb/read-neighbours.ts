@@ -49,6 +49,8 @@ export async function readNeighbours(
         records,
         rowsMax: scanPageRows
       })
+      // The chunk covers all keys up to `reached`, or the whole range if it has no rest. A covered
+      // key for which the chunk has no row is absent.
       const reached = chunk.rest?.after && toMapKey(chunk.rest.after)
       const answered = run.filter(text => reached === undefined || text <= reached)
       for (const text of answered) found.set(text, undefined)

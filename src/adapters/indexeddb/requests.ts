@@ -1,7 +1,7 @@
 /**
- * IndexedDB's own requests and transactions as promises, for reads and commits. Those do without
- * `idb`: they commit before their requests have answered, and a failed request must not end the
- * others.
+ * Wraps IndexedDB's own requests and transactions in promises, for the storage's reads and commits.
+ * Those do not use the library `idb`, for two reasons. They commit a transaction before its
+ * requests have answered, and one failed request must not abort the others of its transaction.
  */
 
 export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
@@ -16,8 +16,9 @@ export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
 }
 
 /**
- * A transaction for reading. It is committed at once, because one that waits for a hanging tab
- * locks out the next opener.
+ * Runs `ask` in a read transaction. `ask` must make all its requests before its first await,
+ * because the transaction is committed at once. Otherwise the transaction would stay open while
+ * this tab hangs, and would block another tab that takes the storage over.
  */
 export function reading<Result>(
   connection: IDBDatabase,

@@ -7,7 +7,12 @@
  * are complete, and the next chunk begins after it. A `text` is a key as a string (`toMapKey`).
  *
  * A `PackedRow` is the pair of such a text and the row's bytes, which are `undefined` for a
- * deletion. `isEarly` is true for a read before any tab runs the peer.
+ * deletion. `isEarly` is true for a read before any tab runs the peer, by which a web page draws
+ * its first rows. Those reads keep their pages in the cache, because the peer reads them again a
+ * moment later.
+ *
+ * In IndexedDB a page is stored under the key of its last row. `scanChunks` is the loop of a whole
+ * scan, and `readScanChunk` reads one chunk of it.
  */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
@@ -42,9 +47,9 @@ export type ReadScanChunk = (wanted: ChunkRequest) => Promise<ScanChunk | undefi
 const RECORDS = { first: 4, max: 128 }
 
 /**
- * The first rows of a scan, out of at most so many `records` of each store. They are copies.
- * Ignores the scan's limit. Large rows are left to `read`, once it is known which of them are
- * needed.
+ * Reads one chunk: the first rows of `range`, out of at most `records` records of each object
+ * store. The rows are copies, and `range.limit` is ignored. Of the large rows, only the keys are
+ * read at first. `read` then fetches those that have made it into the chunk.
  */
 export async function readScanChunk(
   connection: IDBDatabase,
@@ -56,7 +61,7 @@ export async function readScanChunk(
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
   const start = bounds.isBehind ? after(toMapKey(bounds.from)) : toMapKey(bounds.from)
-  // No key lies between a key and the first one after it.
+  // An empty range is answered here, as when it begins after a key and ends at the very next one.
   if (bounds.end !== undefined && start >= toMapKey(bounds.end))
     return { rows: [], rest: undefined }
   const span = { start, end: bounds.end && toMapKey(bounds.end), isBackwards, records }
@@ -190,7 +195,8 @@ async function pagesIn(
 ): Promise<PagesOfSpan> {
   const { end, isBackwards, records } = span
   const fill = cache.filler(isEarly)
-  // The page after the span may begin within it.
+  // A page is stored under its last key, so the request for the span misses a page that begins
+  // within the span and ends beyond it. `pageAt(end)` fetches that page.
   const pageAt = async (text: string): Promise<readonly PackedRow[]> =>
     cache.at(text)?.rows ??
     rowsOfPage(await recordOf(store, IDBKeyRange.lowerBound(binaryKey(text))))
@@ -215,7 +221,11 @@ function concatPages(pages: readonly (readonly PackedRow[])[]): readonly PackedR
   return ([] as PackedRow[]).concat(...pages)
 }
 
-/** Each of the first pages of a span, with the lowest key that it is known to stand for. */
+/**
+ * Pairs each page with the lowest key for which it can answer in the cache. The pages were read
+ * without a gap, so that is the key after the previous page. For the first page it is the start of
+ * the span, or in a backward scan the page's own first key.
+ */
 function withLowerBounds(
   pages: readonly (readonly PackedRow[])[],
   { start, isBackwards }: Span

@@ -52,8 +52,8 @@ export async function readRows(
   keys: readonly Uint8Array[]
 ): Promise<(Uint8Array | undefined)[]> {
   const texts = keys.map(toMapKey)
-  // A key in the log needs no page. For any other key, `undefined` means that its page is not
-  // cached.
+  // For each key, the rows of its cached page, or `undefined` if that page is not cached. A key in
+  // the log needs no page, so it gets an empty list.
   const pageRows = texts.map(text => (logged.has(text) ? [] : cache.at(text)?.rows))
   const fromMemory = texts.map((text, at) => logged.get(text)?.slice() ?? rowIn(pageRows[at], text))
   if (!fromMemory.includes(undefined)) return fromMemory
@@ -62,6 +62,8 @@ export async function readRows(
   return reading(connection, ['pages', 'large'], transaction => {
     const pages = transaction.objectStore('pages')
     const large = transaction.objectStore('large')
+    // A page is stored under its last key, so a row's page is the first record at or after the
+    // row's key. If that page is known and lacks the row, only a large row is left to look for.
     const rowOf = async (text: string, isPageKnown: boolean): Promise<Uint8Array | undefined> => {
       const key = binaryKey(text)
       const [page, largeRow] = await Promise.all([

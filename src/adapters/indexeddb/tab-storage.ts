@@ -1,11 +1,12 @@
 /**
  * A storage that works in every tab: one IndexedDB database per tab, told apart by a number.
  *
- * A database has one opener, so tabs of one page cannot share it: each is a peer of its own, with a
- * disk of its own. The first tab takes the database `name`, further ones take `name~2`, `name~3`
- * and so on, always the lowest that is free, so that the databases of closed tabs are used again
- * instead of piling up. A tab remembers its number, and a reload waits a moment for it, since the
- * page before may not have let go yet.
+ * Only one tab at a time can have a database open. So with this storage the tabs of a site share
+ * nothing: each is a peer of its own, with a database of its own. The first tab takes the database
+ * `name`, further ones take `name~2`, `name~3` and so on, always the lowest that is free, so that
+ * the databases of closed tabs are used again instead of piling up. A tab remembers its number, and
+ * after a reload it waits a moment for that database, since the page from before the reload may not
+ * have released its lock yet.
  *
  * It does not promise which tab gets which number once tabs were closed, nor that the tabs have the
  * same contents: that is what replication between their peers is for.
@@ -25,8 +26,10 @@ import { Lifecycle } from '../rows/lifecycle.ts'
 import { TabMemory } from './tab-memory.ts'
 
 /**
- * How long a tab waits for the number that it had. After a reload the holder will let go, though
- * slowly on a busy machine. Otherwise this tab may be a duplicate of the holder.
+ * How long a tab waits for the lock of the database that it remembers. After a reload, the lock's
+ * holder is the tab's own previous page, which will release it, though slowly on a busy machine.
+ * Otherwise this tab may be a duplicate of a tab that is still open, and waiting longer would not
+ * help.
  */
 const OWN_NUMBER_WAIT_MS = { reloaded: 10_000, otherwise: 1000 } as const
 

@@ -5,6 +5,10 @@
  * A checkpoint goes through the logged keys in their order and writes their rows into pages, a few
  * pages in each transaction. Then it deletes the entries that were there when it began. It may stop
  * anywhere: the log still has every change, and is newer than the pages.
+ *
+ * `indexeddb-database.ts` appends an entry for each commit, and advances the checkpoint in *steps*
+ * between commits. A row's `text` is its key as a string. Each entry also has the `total`, which is
+ * the size of all keys and values in the storage.
  */
 import {
   checkpointBytes,
@@ -26,11 +30,15 @@ const PAGE_BYTES = 16 * 1024
 /** Chromium keeps a record of more than 64 KiB in a file of its own, which costs another flush. */
 const ENTRY_BYTES = 48 * 1024
 /**
- * What a tiny row counts for. A start replays the log in one task, whose time depends on the number
- * of rows.
+ * A row counts as at least this many bytes towards the next checkpoint. A start replays the whole
+ * log in one task, whose time depends on the number of rows, so very many tiny rows must make a
+ * checkpoint due too.
  */
 const ROW_BYTES_MIN = 100
-/** The most that one step looks at, rewrites and moves. Commits wait for it. */
+/**
+ * The limits of one step of a checkpoint: the keys of pages that it lists, the pages that it
+ * rewrites, and the bytes that it moves. A step is kept short, because commits wait for it.
+ */
 const STEP = { pageKeys: 32, pages: 16, bytes: 128 * 1024 } as const
 
 /** Runs `work` in a durable transaction on these stores and `meta`. */
@@ -70,7 +78,7 @@ export class WriteAheadLog {
     this.cache = cache
   }
 
-  /** Takes an entry that is on the disk. */
+  /** Applies an entry that is already on the disk to the log's copy in memory. */
   replay(number: number, { rows }: Pick<Packed, 'rows'>): void {
     for (const row of rows) {
       this.rows.set(row[0], row[1])
@@ -92,14 +100,18 @@ export class WriteAheadLog {
     }
   }
 
-  /** Deleted rows keep their space until a checkpoint, so they bring it nearer. */
+  /**
+   * Counts the bytes of deleted rows towards the next checkpoint, because only a checkpoint frees
+   * their space in the pages.
+   */
   freed(bytes: number): void {
     this.#sinceCheckpoint.bytes += bytes
   }
 
   /**
-   * Before `bytes` are logged, moves twice as many to the pages, if a checkpoint is due. So the log
-   * cannot outgrow its checkpoints.
+   * Call this before a commit adds `bytes` to the log. If a checkpoint is due or under way, it
+   * moves at least twice as many bytes from the log to the pages. So the log cannot outgrow its
+   * checkpoints.
    */
   async advanceCheckpoint(connection: IDBDatabase, write: Write, bytes: number): Promise<void> {
     let movedBytes = 0

@@ -113,7 +113,10 @@ export function parseAddress(text: string): ParsedAddress | undefined {
 /** Host names that resolve to private IP addresses. */
 const privateNames = [/^(.*\.)?localhost$/i, /\.local$/i]
 
-/** A name may begin like an address: `127.0.0.1.example.com`. */
+/**
+ * True for an IP address. The whole text is matched, because a host name may begin like an address:
+ * `127.0.0.1.example.com`.
+ */
 function isIp(host: string): boolean {
   return /^\d+(\.\d+){3}$/.test(host) || host.includes(':')
 }
@@ -130,7 +133,7 @@ export function isPrivateAddress(address: ParsedAddress): boolean {
   return isIp(host) ? isPrivateIp(host) : privateNames.some(pattern => pattern.test(host))
 }
 
-/** True for the text of such an address. */
+/** Like {@link isPrivateAddress}, for an address that is not parsed yet. */
 export function isPrivateText(text: string): boolean {
   const parsed = parseAddress(text)
   return parsed !== undefined && isPrivateAddress(parsed)
@@ -206,7 +209,10 @@ function checkedId(text: string | undefined): PeerId {
   return peerIdFromString(text ?? '').toString() as PeerId
 }
 
-/** The one spelling of a relay's URL. It ends with a slash, as the `location` of a proxy does. */
+/**
+ * Normalises a relay's URL. The result ends with a slash, as a path does that a proxy such as nginx
+ * is configured to pass on.
+ */
 export function relayUrlOf(given: string): string {
   return new URL(given).href.replace(/\/*$/, '/')
 }

@@ -1,7 +1,8 @@
 /**
  * Preconnects, to shorten a page's start. While the page still waits for its ticket, derives its
  * key or opens its storage, this opens the WebSocket of an address or a relay, or fetches a URL's
- * list of peers. Neither needs the peer's identity.
+ * *list of peers*, which is the file `dynamesh.json` with the addresses to dial. Neither needs the
+ * peer's identity.
  *
  * The first dial takes over that socket or list. If the early attempt has failed, the dial repeats
  * it, and so learns why.

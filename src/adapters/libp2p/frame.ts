@@ -1,6 +1,6 @@
 /**
- * A stream carries frames, each `length (4 bytes, big-endian) · kind (1 byte) · body`, where the
- * length counts the kind and the body.
+ * The framing of the libp2p streams between two peers. A stream carries frames, each `length (4
+ * bytes, big-endian) · kind (1 byte) · body`, where the length counts the kind and the body.
  *
  * Most frames are messages of the store, which this layer does not look into. The others control
  * the stream: the hello exchange, credit, heartbeats and the goodbye. Their bodies are protobuf
@@ -39,8 +39,8 @@ export const FrameKind = {
   /** The last part. */
   lastPart: 9,
   /**
-   * The next bytes of a batch of `message` frames, which is cut anywhere to fit the window. Only if
-   * both ends have offered to pace.
+   * The next bytes of a batch of `message` frames. The batch is cut at any byte, so that the piece
+   * fits the congestion window. It is sent only if both ends have offered pacing.
    */
   slice: 10
 } as const

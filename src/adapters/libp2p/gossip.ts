@@ -2,8 +2,8 @@
  * Gossipsub on one topic per cluster, for updates that may get lost.
  *
  * The settings matter in small clusters. By default gossipsub scores down peers that share an IP
- * address (a laptop with 14 tabs delivers nothing) and throws when nobody listens. Messages travel
- * unsigned here: what they carry is signed by its author.
+ * address (a laptop with 14 tabs delivers nothing) and throws when nobody listens. Gossipsub's own
+ * signatures are off, because the content of each message is already signed by its author.
  */
 import { gossipsub, StrictNoSign, TopicValidatorResult, type GossipSub } from '@libp2p/gossipsub'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -31,13 +31,16 @@ export function gossipTopic(cluster: string): string {
 }
 
 /**
- * Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the
- * peer's subscriptions (-80).
+ * The score of a peer that is not admitted yet. It is below gossipsub's threshold for sending to a
+ * peer (-50), so the peer is told nothing. It is above the threshold for ignoring a peer (-80), so
+ * its subscription is recorded, and counts once it is admitted.
  */
 const unauthenticatedScore = -60
 /**
- * Keeps a client out of the mesh, where it would take the place of a peer that forwards. No
- * client needs to subscribe, but one that does still gets what this peer publishes.
+ * The score of a client. A negative score keeps it out of gossipsub's mesh, the few neighbours to
+ * which each message is forwarded. A client forwards nothing, so there it would take the place of a
+ * peer that does. No client needs to subscribe, but one that does still gets what this peer
+ * publishes.
  */
 const clientScore = -1
 
@@ -50,8 +53,8 @@ interface RpcHandler {
 }
 
 /**
- * The gossipsub service of a host that takes part in `topic` only, and tells nothing to peers that
- * are not admitted.
+ * Creates libp2p's gossipsub service. It takes part in `topic` only, and tells nothing to peers
+ * that are not admitted.
  */
 export function gossipService(
   topic: string,
@@ -88,9 +91,10 @@ export function gossipService(
 }
 
 /**
- * A client may only subscribe. Gossipsub remembers each message for minutes, even one that is
- * ignored. So a client could fill the memory, and a member's copy of a message that a client sent
- * first would be dropped as a duplicate.
+ * Drops the messages that a client publishes, before gossipsub sees them. Its subscriptions pass.
+ * Ignoring them in the validator would be too late, because gossipsub remembers each message for
+ * minutes, even an ignored one. A client could then fill the memory. It could also send a member's
+ * message first, so that the member's own copy would be dropped as a duplicate.
  */
 function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
   const handler = requiredPart<RpcHandler>(requiredMemberParts.gossip, service)

@@ -35,7 +35,7 @@ export interface HostOptions extends TransportOptions {
   isClient(peer: PeerId): boolean
   /** Resolves once the other end of a connection is admitted; rejects when it is not. */
   admission(connection: Connection): Promise<void>
-  /** True while nobody may connect. */
+  /** True while this peer is offline on purpose. It then neither dials nor accepts connections. */
   isCut(): boolean
 }
 
@@ -98,8 +98,10 @@ interface Registrar {
 
 /**
  * Blocks all protocols except the hello for peers that are not admitted: identify, gossip, relaying
- * and the signalling of WebRTC wait for the ticket. (libp2p has middleware for this, but it calls a
- * handler once more for each stream that came before.)
+ * and the signalling of WebRTC wait until the peer's hello, which carries its ticket, is accepted.
+ * The store's own two protocols, the *lanes*, are exempt, because the hello travels on one of them.
+ * (libp2p has middleware for this, but it calls a handler once more for each stream that came
+ * before.)
  */
 function requireAdmission(registrar: Registrar, { admission }: HostOptions): void {
   const handle = registrar.handle.bind(registrar)
@@ -119,8 +121,9 @@ function settings(options: HostOptions): Omit<Libp2pOptions, 'services'> {
     addresses: { listen: [], announce: [...options.announce] },
     connectionEncrypters: [coalescingNoise(transports.noise, transports.nextTask)],
     streamMuxers: [optimisticStreams(patchedYamux(), Object.values(laneProtocols))],
-    // The network enforces its own limits: libp2p's would refuse members while pending connections
-    // hold the slots.
+    // libp2p's limits are set so high that they never apply, because `network.ts` and
+    // `admission/pending-connections.ts` enforce their own. libp2p's would refuse members while
+    // unauthenticated connections take up the allowance.
     connectionManager: {
       maxConnections: connectionsMax + clientsMax * connectionsOfPeerMax + 2 * strangersMax,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,

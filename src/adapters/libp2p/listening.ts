@@ -1,7 +1,8 @@
 /**
- * Binds the addresses of the option `listen`. libp2p fails to start when a relay is down. Addresses
- * are therefore listened on one by one after the start: one that cannot be bound is an error that
- * names it, and relays are asked later.
+ * Binds the addresses of the option `listen`. If libp2p were given them all, it would fail to start
+ * whenever a relay is down. So it starts with none, and this file binds them one by one afterwards.
+ * An address that cannot be bound gives an error that names it. `/p2p-circuit`, which means
+ * listening through relays, is left to `relay.ts`.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { StoreError } from '../../dynamo/core/errors.ts'

@@ -137,6 +137,7 @@ class MemberMesh implements Mesh {
     return ownAddresses(this.#options.peerId, nonLoopback.length > 0 ? nonLoopback : all)
   }
 
+  /** Runs libp2p's identify protocol with an admitted peer, which starts gossip and relaying. */
   meet(connection: Connection): void {
     const address = parseAddress(connection.remoteAddr.toString())
     const isCircuit = address?.relayed === true && this.rendezvous?.isRelay(address.relay) === true
@@ -155,8 +156,8 @@ class MemberMesh implements Mesh {
   /**
    * A *paced* connection has a congestion window for each of its streams, so that it does not flood
    * a slow link. WebRTC connections are paced, and in a cluster with relays so are the other direct
-   * ones. A circuit needs no window of its own, because its socket to the relay has one, and a ring
-   * of servers has fast links.
+   * ones. Two kinds are not paced. A circuit needs no window of its own, because its socket to the
+   * relay has one. And a cluster without relays has servers, whose links are fast.
    */
   pacingOf({ relayed, transport }: ConnectionInfo): PacedWindowFactory | undefined {
     if (relayed || (transport !== 'webrtc' && this.rendezvous === undefined)) return undefined
@@ -183,11 +184,14 @@ class MemberMesh implements Mesh {
     this.#started?.relays.stop()
   }
 
+  // Called when libp2p's identify protocol has told which protocols a peer speaks. A peer that this
+  // one has dialled directly may offer to relay for it.
   #identified({ connection, peerId, protocols }: IdentifyResult): void {
     const wantsRelays = this.#options.listen.includes('/p2p-circuit')
     if (!wantsRelays || !connection.direct || connection.direction === 'inbound') return
     const address = connection.remoteAddr.toString()
-    // Such an address means nothing to other peers, so it cannot be part of a reservation.
+    // A WebRTC connection that was introduced by a `dynamesh relay` has that relay in its address.
+    // Other peers cannot dial such an address, so it cannot be part of a reservation.
     if (this.rendezvous?.isRelay(parseAddress(address)?.relay) === true) return
     this.#started?.relays.identified(peerId.toString() as PeerId, address, protocols)
   }

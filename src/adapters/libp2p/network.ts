@@ -11,6 +11,10 @@
  *
  * A peer's *reach* says how well it is connected, and an *obstacle* why it is not. As the port
  * allows, a message may be lost. None is ever invented, changed or merged.
+ *
+ * The store above passes its `handlers` to `start`. They decide who is admitted, and get the
+ * messages. A *cut* is a time in which this peer is offline on purpose. `hasForeignBytes` detects a
+ * test environment such as jsdom, in which libp2p's sockets cannot work.
  */
 import type { Connection, Stream } from '@libp2p/interface'
 import type { Writer } from '../../dynamo/core/bytes/codec.ts'
@@ -358,14 +362,20 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       listening: () => manager.getAddrs().map(own => own.encapsulate(`/p2p/${this.peerId}`)),
       probeDuplicate: addresses => this.#probeDuplicate(addresses),
       changed: peer => {
-        // Withdrawing the former addresses ends their backoff, and a dial that waits for them.
+        // The peer's addresses on the LAN have changed. Announcing none first makes the next
+        // announcement count as new, which ends the backoff, and aborts a dial of the former
+        // addresses.
         this.#supervisor.announce(peer, [], false)
         this.#announced(peer, this.#rendezvous?.addressesOf(peer) ?? [], false)
       }
     })
   }
 
-  /** An mDNS answer may be stale or forged. Only a handshake proves who has this peer's key. */
+  /**
+   * Dials addresses at which mDNS has heard this peer's own id, and reports a duplicate if another
+   * process really has its key. The mDNS answer alone may be stale or forged. Only a handshake
+   * proves who has the key.
+   */
   async #probeDuplicate(addresses: readonly string[]): Promise<void> {
     try {
       await this.#dialler.dial(undefined, addresses, 'not', new AbortController().signal)
@@ -396,9 +406,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   /**
-   * Returns true if this peer should dial no further peer. Where a full mesh would take every
-   * connection, it leaves some spare. The next newcomer would otherwise be refused by everybody,
-   * and stay in a ring of its own.
+   * Returns true if this peer should dial no further peer. If the relays announce at least as many
+   * peers as this one may have connections, it stops a few short of that limit. Otherwise all peers
+   * would use up their connections on each other. The next newcomer would then be refused by
+   * everybody, and stay in a ring of its own.
    */
   #isFull(): boolean {
     if (this.#connectionCount >= this.#connectionsMax) return true
@@ -487,7 +498,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   /**
    * Gossipsub keeps its stream on the first connection to a peer, and opens no other when that one
-   * is replaced, as a circuit is by WebRTC. Meeting the peer again makes it open one.
+   * is replaced, as a circuit is by WebRTC. `meet` runs libp2p's identify protocol on the remaining
+   * connection, which makes gossipsub open a stream there.
    */
   #resumeGossip({ remotePeer }: Connection): void {
     const session = this.#sessionTable.current(remotePeer.toString() as PeerId)
@@ -607,8 +619,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   /**
-   * Tests all connections after a resume. They may have been closed while the page was suspended,
-   * or made on another network.
+   * Called when a suspended page or a sleeping machine runs again. All connections are tested,
+   * because they may have been closed meanwhile, or may belong to a network that the device has
+   * left.
    */
   #resumed(): void {
     for (const session of this.#sessionTable.all()) session.doubt()
@@ -616,7 +629,11 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#rendezvous?.recheck()
   }
 
-  /** This device is on another network, so a connection that is silent too will not recover. */
+  /**
+   * Called when a relay has found that this device has moved to another network, as from Wi-Fi to
+   * mobile data. A connection that has been silent since the stall at `stalledMs` used the old
+   * network, and will not recover, so it is aborted at once.
+   */
   #pathChanged(stalledMs: number): void {
     for (const session of this.#sessionTable.all())
       if (session.isSilentSince(stalledMs)) session.abort(undefined)

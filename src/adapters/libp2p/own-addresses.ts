@@ -36,10 +36,10 @@ export function ownAddresses(self: PeerId, texts: readonly string[]): readonly s
 }
 
 /**
- * Orders addresses so that the most useful survive the limit, since a host with containers has more
- * than a member's record holds. The transports alternate: a web page cannot dial TCP, so many TCP
- * addresses must not push out the WebSocket's. Within a transport, 172.16.0.0/12 comes after the
- * other private ranges, because Docker takes its networks from there.
+ * Orders addresses so that the most useful survive the limit, since a machine with containers has
+ * more than a member's record holds. The transports alternate: a web page cannot dial TCP, so many
+ * TCP addresses must not push out the WebSocket's. Within a transport, 172.16.0.0/12 comes after
+ * the other private ranges, because Docker takes its networks from there.
  */
 function inOrderOfNeed(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
   const rank = (address: ParsedAddress): number =>

@@ -1,5 +1,6 @@
 /**
  * Checks the files of a LevelDB database before it is opened. Nothing is written here.
+ * `level-repair.ts` decides from the result whether to open, repair or refuse the database.
  *
  * LevelDB does not check them: without `CURRENT` it begins a new database and deletes the files of
  * the old one, a log that is missing counts as an empty one, and a table that was cut short is
@@ -116,8 +117,8 @@ async function compareWithManifest(
   )
   return {
     ...found,
-    // Leftovers of an interrupted compaction are not damage. They are only needed to replace lost
-    // files.
+    // Files that the manifest does not name are leftovers of an interrupted compaction, and no
+    // damage. They are left out, unless files are lost, whose rows the leftovers may hold.
     names: lost.length === 0 ? names.filter(isInUse) : names,
     problems: [...problems, ...lost],
     unnamed: problems.length > 0 && lost.length === 0 ? name : undefined,
@@ -126,9 +127,12 @@ async function compareWithManifest(
 }
 
 /**
- * True if `file` may hold the rows of the lost file with whose name `problem` begins. If the
- * manifest's end is cut off, a newer file that it does not list may have replaced a table. A log is
- * replaced only by a newer log.
+ * True if `file` may hold the rows of a lost file. `problem` describes the lost file, and begins
+ * with its name, as in "000012.ldb is missing".
+ *
+ * Say that a compaction has merged table 12 into table 15 and deleted table 12, and that the end of
+ * the manifest, which recorded this, is cut off. Table 12 then seems lost, but its rows are in a
+ * newer file that the manifest does not list. A lost log can be replaced only by a newer log.
  */
 function mayReplace(file: string, problem: string, manifest: Manifest): boolean {
   const isNewer = numberOf(file) > numberOf(problem)

@@ -2,9 +2,14 @@
  * The format of LevelDB's logs and manifests: blocks of 32 KiB with records of a checksum, a
  * length, a type and a body (`doc/log_format.md` of LevelDB).
  *
- * LevelDB skips what it cannot read, and the rest of the block with it. But each commit is flushed
- * before the next begins, so a crash tears the last one only: whatever is unreadable before another
- * commit is damage.
+ * In a log, each body is one commit. A body that does not fit into its block is split over several
+ * records. The check and the repair of a storage folder use this file to read logs without LevelDB,
+ * and to write a new log of the commits that they could save.
+ *
+ * LevelDB skips what it cannot read, and the rest of the block with it, so it does not tell a crash
+ * from damage. This file does. Each commit is flushed before the next begins, so a crash can leave
+ * only the last commit half written, or *torn*. That commit was never acknowledged, so it is no
+ * loss. Whatever is unreadable before another commit is damage.
  */
 import { crc32c } from '../../rows/row-checksum.ts'
 
@@ -70,7 +75,8 @@ export function readLog(
 ): { readonly commits: readonly Buffer[]; readonly isDamaged: boolean } {
   const { bodies, end, stop } = readRun(bytes, 0)
   let commits = bodies
-  // A last record with only a damaged length looks like a torn record.
+  // A last record whose length field alone is damaged looks like a torn record. It is recognised by
+  // its checksum, which matches if the record is taken to run to the end of the file.
   const hasDamagedLength = (): boolean =>
     stop + HEADER_BYTES < bytes.length && isIntact(bytes, stop, bytes.length)
   let isDamaged = end < flushed || hasDamagedLength()
@@ -117,8 +123,9 @@ export function masked(crc: number): number {
 
 /**
  * Returns true if `next` can be a real commit after `last`, with `gapBytes` of damage between them.
- * A stored value may itself contain a log, but real sequence numbers grow by less than one per
- * byte.
+ * The search after damage may also find false commits, because a user may have stored a LevelDB log
+ * as a value. Sequence numbers tell them apart. Each change takes one number and more than one
+ * byte, so a real commit skips at most as many numbers as the gap has bytes.
  */
 function mayFollow(last: Buffer | undefined, next: Buffer | undefined, gapBytes: number): boolean {
   if (next === undefined || next.length < commitHeaderBytes) return false

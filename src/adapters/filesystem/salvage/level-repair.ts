@@ -1,6 +1,11 @@
 /**
  * Repairs a LevelDB database whose files do not match its manifest. The files stay untouched until
- * the outcome is known.
+ * the outcome is known. A start calls `repairRows`, which repairs only if no row is lost.
+ * `dynamesh salvage` uses `LevelRepair` itself, and lets the operator accept a loss.
+ *
+ * LevelDB keeps its rows in write-ahead *logs* and sorted *tables*, whose names have rising
+ * numbers. The *manifest* lists them, and the file `CURRENT` names the manifest. The *total* is a
+ * row of ours with the byte count of all rows, so comparing it with a fresh count shows a loss.
  *
  * LevelDB can rebuild a database from any tables and logs, but it works in place and does not
  * notice missing data. So it runs in a scratch folder, on hard links to the files. The links get
@@ -46,7 +51,10 @@ export interface SavedRows extends RowCount {
 /** A storage that is locked for its repair. */
 export class LevelRepair {
   readonly #folder: string
-  /** The scratch folder. After `save` it is a complete storage except for `FORMAT`. */
+  /**
+   * The scratch folder. After `save` it is a complete storage, except for the file `FORMAT` that
+   * marks a folder as one.
+   */
   readonly scratchFolder: string
   readonly #unlock: () => Promise<void>
   readonly files: LevelFiles
@@ -119,7 +127,9 @@ export class LevelRepair {
       await engine.commit([], count.bytes, [])
       await engine.writeRepairMarker()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)
-      // Where rows are missing, the total that was saved may be an older one.
+      // Where rows are missing, the newest total may be lost with them, and the recovered one may
+      // be older. A total that does not exceed the count cannot tell how much is missing, so it is
+      // not reported.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes
       return { ...count, bytesBefore: isOlder ? undefined : total, isWhole }
     } finally {
@@ -206,7 +216,11 @@ function incompleteError(folder: string, problems: readonly string[]): StoreErro
   return new StoreError('ERR_RECORD_CORRUPT', message, { details: { folder, problems } })
 }
 
-/** Opens an empty database whose lock file is the one at `path`, if there is one. */
+/**
+ * Takes LevelDB's lock on the file at `path`, if that exists, and returns the function that unlocks
+ * it. It does so by opening an empty database in `folder`, whose lock file is a hard link to
+ * `path`.
+ */
 async function holdLockFile(path: string, folder: string): Promise<() => Promise<void>> {
   await mkdir(folder)
   await unlessMissing(link(path, join(folder, LOCK)))

@@ -64,7 +64,8 @@ export function rescueTable(table: Buffer): readonly Buffer[] {
     const starts = isBlockSound ? [0] : restarts(block)
     for (const entry of starts.flatMap(from => entries(block, from))) {
       const text = entry.key.toString('latin1')
-      // A delete has no checksum of its own.
+      // A put is trusted if its row's checksum matches. A delete has no checksum of its own, so it
+      // is trusted only in an intact block.
       const isTrusted = entry.isPut
         ? hasIntactValue(entry)
         : isBlockSound && entry.value.length === 0
@@ -86,7 +87,9 @@ function indexedBlocks(
     const [offset, size] = handle.numbers(2)
     return table.subarray(offset, offset + size + TRAILER_BYTES)
   }
-  // Only other programs compress. Blocks listed in a compressed index are not checked.
+  // The first byte of the trailer is 0 for a block that is not compressed. This storage never
+  // compresses, but another program that has opened the folder may. The blocks that a compressed
+  // index lists are not checked.
   const blocksListedIn = (index: Buffer): Buffer[] =>
     index.at(-TRAILER_BYTES) === 0
       ? entries(index, 0).map(({ value }) => blockAt(new FieldReader(value)))
@@ -140,8 +143,11 @@ function isIntact(block: Buffer): boolean {
  * the block, and asks whether either makes the block's checksum match:
  *
  * - The row's own checksum was damaged. It is computed again.
- * - The rest of the value was damaged. Both checksums are the same linear function, so they are off
- * by the same bits at the value's end. Flipping those bits in the next four bytes cancels that.
+ * - The rest of the value was damaged. The right bytes are unknown, but their effect on a checksum
+ *   is known. The row's checksum and the block's are both CRC-32C, which is linear. So at the end
+ *   of the value, the running CRC of the block is wrong in the same bits in which the row's stored
+ *   and computed checksums differ. A CRC XORs the next four bytes into its state, so flipping those
+ *   bits in the four bytes after the value cancels the error.
  */
 function isOneValueDamaged(block: Buffer): boolean {
   const entry = entries(block, 0).find(

@@ -1,6 +1,7 @@
 /**
- * Tells whether a storage's database is of the first format, or in the middle of being rebuilt, and
- * loads the code for that only then.
+ * Tells whether a storage's IndexedDB database still has the first stored format, or is in the
+ * middle of being rebuilt into the current one. Only then does the caller load the code for the
+ * rebuild (`first-database.ts`), which keeps the rows in a temporary copy meanwhile.
  */
 import type { IDBPDatabase } from 'idb'
 import { copyNameOf } from '../connection.ts'

@@ -3,10 +3,12 @@
  * row. Only such a database loads this module. It carries the rows over byte for byte; the store
  * above migrates their contents.
  *
- * Object stores can be added only by raising the database's version, and the release before this
- * one would then refuse it. So the rows are copied to a database of their own, the old database is
- * deleted and made anew, and the rows are written back. At every moment one of the two has all
- * rows, and each opener looks for the copy. So a tab may be closed at any point.
+ * Object stores can be added only by raising the database's version, and an earlier release, which
+ * opens version 1, would then refuse the database. So `setAside` copies the rows to a temporary
+ * database, the *copy*, and deletes the old database. The caller creates a new one under the old
+ * name, and `takeBack` writes the rows into it. At every moment one of the two has all rows, and
+ * each tab that opens the storage looks for the copy, and finishes the rebuild. So a tab may be
+ * closed at any point.
  */
 import { openDB, unwrap, type IDBPDatabase } from 'idb'
 import { scanPageBytes } from '../../../dynamo/core/limits.ts'
@@ -98,7 +100,8 @@ export async function takeBack(
       await storage.write(batch)
     }
     if (!isWhole) await storage.recordLoss()
-    // A deletion can be held up, and the rows must not come back after the peer has changed them.
+    // The copy is emptied before it is deleted, because another tab can delay a deletion. A later
+    // start would then find the copy, and bring back rows that the peer has deleted since.
     await writing(copy, ['rows'], transaction => transaction.objectStore('rows').clear())
     await deleteDatabase(copy)
   } finally {

@@ -1,6 +1,12 @@
 /**
  * The policy for inbound connections: what a listening peer answers to unauthenticated requests,
  * and what it logs about them.
+ *
+ * The guards on libp2p's listeners (`guards.nodejs.ts`) ask this *entrance* about each socket and
+ * each HTTP request. A connection is *pending* until its peer is admitted, and `PendingConnections`
+ * limits those. `edgeAddresses` gives the addresses of another server of the cluster, to which a
+ * WebSocket may be tunnelled. `isLocalOnly` is true in a cluster without a secret, which must
+ * refuse every request from another machine.
  */
 import { noUpgradeText } from '../../net/failure-texts.ts'
 import { evidenceOfRemoteOrigin, type HttpRequest } from './local-requests.ts'

@@ -2,6 +2,12 @@
  * Hardens libp2p's Node.js listeners for public addresses. By default they accept every connection
  * and keep it open. Here each inbound connection is reported to the `Entrance` (`entrance.ts`),
  * which limits it while it is *pending*, that is, until its peer is admitted.
+ *
+ * There is one guard for each transport: TCP, WebSockets and WebRTC. A guard patches private fields
+ * of libp2p's listener, and `requiredPart` throws if the installed libp2p lacks one of them. For
+ * each socket, the entrance returns a `PendingConnection`. The guard tells it of the bytes that
+ * arrive (`sent`) and of the socket's end (`left`), and waits in its queue before the costly
+ * handshake may begin.
  */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
@@ -119,10 +125,11 @@ function withListeners(
 }
 
 /**
- * Sockets that began by asking for the list of peers, `dynamesh.json`. That needs no cryptography,
- * so they skip the rate limit of handshakes. In return they may not become WebSockets. Every client
- * fetches the list before it reconnects, so after a restart that limit would slow down the return
- * of all clients.
+ * The sockets whose first request was for `dynamesh.json`, the *list of peers* that tells a client
+ * which addresses to dial. Serving the list needs no cryptography, so these sockets skip the rate
+ * limit of handshakes. Every client fetches the list before it reconnects, so after a restart that
+ * limit would slow down the return of all clients. Such a socket may not become a WebSocket later,
+ * or it would get a handshake without having queued for it.
  */
 const listReaders = new WeakSet<Duplex>()
 
@@ -174,7 +181,7 @@ const peerListHeaders = {
   'access-control-allow-origin': '*'
 }
 
-/** libp2p accepts messages of 100 MiB. */
+/** Lowers the size limit of a WebSocket message, which is 100 MiB in libp2p. */
 function limitMessages(wsServer: WebSocketServer): void {
   requiredPart<{ maxPayload: number }>(
     requiredMemberParts.webSocketOptions,
@@ -190,7 +197,8 @@ function guardHttpRequests(listener: WebSocketListener, entrance: Entrance): voi
         .writeHead(status, { ...headers, connection: 'close' })
         .end(text, () => request.socket.destroy())
     if (!entrance.isWelcome(request)) answer(403, {}, unwelcomeText)
-    // A proxy may pass on the path that the peer stands behind.
+    // Only the end of the path is compared, because a proxy may serve the peer below a path of its
+    // own, as in `/edge1/dynamesh.json`.
     else if (request.url?.endsWith(peerListPath) === true && entrance.peerList !== undefined)
       answer(200, peerListHeaders, entrance.peerList())
     else {
@@ -248,16 +256,24 @@ interface WebRtcConnection extends EventTarget {
  * which has no per-message event. By the end the peer is admitted or disconnected.
  */
 const pollMs = { every: 100, within: 20_000 } as const
-/** Shorter than for a socket, because a slow peer cannot be told from a silent one here. */
+/**
+ * The longest time for a WebRTC handshake. It is shorter than for a socket, because here a slow
+ * peer cannot be told from a silent one, which a socket's timeout for silence ends early.
+ */
 const webRtcHandshakeMs = 10_000
 
 /**
- * Limits pending WebRTC connections: each request packet costs a thread and a port for ten seconds,
- * and its source may be spoofed. A refused client retries by itself. Once it has answered, the
- * usual limits for pending connections apply.
+ * Limits pending WebRTC connections. A connection begins with one UDP packet, whose source address
+ * may be forged, and which costs this peer a thread and a port for ten seconds. So only a few
+ * handshakes run at a time, and further packets are ignored. An honest client sends its packet
+ * again by itself. Once a client has answered, its address is proven, and the usual limits for
+ * pending connections apply.
  */
 export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): TransportFactory {
-  /** The listeners for IPv4 and IPv6 share a port. */
+  /**
+   * The ports that this transport has bound. The listeners for IPv4 and IPv6 share a port, so the
+   * second must not check that it is free.
+   */
   const ownPorts = new Set<string>()
   return withListeners(factory, created => {
     const listen = created.listen.bind(created)

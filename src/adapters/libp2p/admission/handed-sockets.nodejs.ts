@@ -2,6 +2,9 @@
  * Accepts WebSockets that another HTTP server of this process *hands* over, such as that of an app,
  * after it has read their request. Each is passed to libp2p's listener as if it had come to the
  * peer's own port, with the same connection and rate limits for unauthenticated peers.
+ *
+ * Those limits are kept by the `Entrance`, which counts a connection as *pending* until its peer is
+ * admitted. `ClientOf` reads from a request's first bytes which client is behind a proxy.
  */
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -74,7 +77,8 @@ export class HandedSockets {
     const count = (part: Buffer): void => pending.sent(part.length)
     const upgrade = (): void => {
       if (socket.destroyed) return
-      // The early bytes are put back into the socket, and any listener would take them.
+      // The upgrade puts the held bytes back into the socket. The listeners are removed first, or
+      // they would consume those bytes before the WebSocket does.
       socket.off('data', count).off('data', hold).off('end', end)
       this.#upgrade(
         request as unknown as IncomingMessage,

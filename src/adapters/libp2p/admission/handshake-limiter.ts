@@ -15,8 +15,10 @@
  *
  * An address may be that of a proxy with many clients. Its permit goes to the client that has the
  * fewest connections waiting. So if Ben has opened a hundred connections and Ada one, Ada is served
- * first. Permits alternate between that client's newest and oldest connection, because somebody who
- * keeps connecting would always be the newest.
+ * first. Permits alternate between that client's newest and oldest connection. If they always went
+ * to the newest, somebody who keeps connecting would get them all.
+ *
+ * In this file, `host` is the remote IP address or network of a connection.
  */
 import {
   familiarHostsMax,

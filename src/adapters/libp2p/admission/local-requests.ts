@@ -1,7 +1,8 @@
 /**
- * Tells whether an HTTP request comes from this machine, for a cluster without a secret. The socket
- * cannot tell: a proxy connects from loopback too, and so does a browser that shows the page of any
- * site.
+ * Tells whether an HTTP request comes from this machine, for a cluster without a secret. Such a
+ * cluster admits anybody who reaches it, so its WebSocket port must refuse all others. The socket's
+ * address cannot tell: a proxy connects from loopback too, and so does a browser that shows the
+ * page of any site.
  *
  * A proxy that adds no header and sends a loopback host with a port looks exactly like a local
  * program, and so does anything that forwards plain TCP. Only a secret keeps out those who come

@@ -10,6 +10,11 @@
  * A connection is first *queued* for a handshake permit (`handshake-limiter.ts`), then
  * *handshaking*, then *secured* while it says hello. Its slot is freed when its peer is admitted,
  * or its socket ends.
+ *
+ * The guards on libp2p's listeners call `accept` for each inbound socket, and `../network.ts` calls
+ * `secured` and `admitted`. In this file, `host` is the remote IP address or network, and a
+ * *client* is one of those who share a proxy's address. An address is *familiar* once an admitted
+ * peer has come from it.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -30,8 +35,8 @@ const silenceMs = 8_000
 /** A connection counts as active for this long after it has sent something. */
 const activeWithinMs = 2000
 /**
- * Up to this many slots count as one when ranking addresses: a few tabs, or a redial next to an
- * abandoned dial.
+ * An address with at most this many slots does not count as busier than one with a single slot. An
+ * honest user may have that many: a few tabs, or a redial next to an abandoned dial.
  */
 const fewSlots = 4
 
@@ -51,7 +56,8 @@ interface Slot {
   /** The network whose limit this connection counts against. */
   host: string
   /**
-   * The client's network as an untrusted source names it. It only decides the order within `host`.
+   * The client's network, as a header that is not trusted names it. It only decides the order among
+   * the connections of one `host`.
    */
   client: string
   /** Its remote address and port. */
@@ -68,8 +74,8 @@ interface Slot {
 
 export class PendingConnections {
   /**
-   * The slots of each address, oldest first. One remote address and port may have one for each
-   * local port.
+   * The slots of each address, oldest first. Several slots may have the same remote address and
+   * port, if they lead to different local ports.
    */
   readonly #hosts = new Map<string, Set<Slot>>()
   readonly #clock: Clock
@@ -151,9 +157,10 @@ export class PendingConnections {
   }
 
   /**
-   * Queued connections and those in their handshake have a limit each, so that here a queued
-   * connection never evicts a handshake. Somebody who reopens each closed socket would otherwise
-   * turn over all slots in a moment.
+   * Enforces the limit of slots for one address. Queued connections and those in their handshake
+   * are limited separately. Say that Ada and Ben share a proxy, and Ben reopens each socket that is
+   * closed. With a single limit, his new sockets would evict all older ones within a moment, and
+   * Ada's handshake would never finish.
    */
   #limitHost({ host, isHandshaking }: Slot): void {
     const inSamePhase = [...(this.#hosts.get(host) ?? [])].filter(
@@ -163,9 +170,13 @@ export class PendingConnections {
   }
 
   /**
+   * Queues a connection for its handshake permit. `forwarded` is what a proxy's header says about
+   * the client.
+   *
    * Behind a proxy all connections come from one address. If the operator trusts the proxy, the
-   * address that it names counts instead. Otherwise that name only decides, among the proxy's own
-   * connections, whose handshake is next and who loses a slot. So a lie gains nothing.
+   * connection counts against the address that the proxy names. Otherwise the header may be a lie.
+   * It then only decides, among the connections from the proxy's address, whose handshake is next
+   * and who loses a slot. So a lie gains no further slots.
    */
   #queueHandshake(slot: Slot, listen: () => void, forwarded: Forwarded | undefined): void {
     const isTrusted = forwarded?.isTrusted === true
@@ -225,9 +236,15 @@ export class PendingConnections {
   }
 
   /**
-   * Returns the slots of the address that must give one up. Addresses that members came from, and
-   * addresses whose handshakes have all begun, are spared while they hold less than half of the
-   * slots.
+   * Returns the slots of the address that must give one up when all slots are taken. That is the
+   * address with the most slots among the first of these sets that holds more than half of all
+   * slots:
+   *
+   * 1. the unfamiliar addresses that have a queued connection;
+   * 2. all unfamiliar addresses;
+   * 3. all addresses.
+   *
+   * So familiar addresses and running handshakes are spared, but only while they are a minority.
    */
   #slotsOfBusiestHost(): Set<Slot> {
     const all = [...this.#hosts]

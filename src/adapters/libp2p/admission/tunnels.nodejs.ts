@@ -5,6 +5,9 @@
  *
  * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for
  * pending connections and ends the socket.
+ *
+ * Say that Ada's tab dials server B, and the balancer hands the socket to server A. A's WebSocket
+ * listener sees B's id in the query, connects to B, and pipes the bytes both ways.
  */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'

@@ -8,8 +8,9 @@ import { backoffMs, type Backoff } from '../../../dynamo/core/backoff.ts'
 /** The backoff between attempts to reach a peer that is expected to be up. */
 export const redialBackoff: Backoff = { firstMs: 400, longestMs: 15_000 }
 /**
- * The backoff between attempts to read the list of peers from a server that is down. It is short,
- * because a user may be waiting, and the request costs the server no handshake.
+ * The backoff between attempts to fetch `dynamesh.json`, the list of addresses to dial, from a
+ * server that is down. It is short, because a user may be waiting, and the request costs the server
+ * no handshake.
  */
 export const peerListBackoff: Backoff = { firstMs: 400, longestMs: 4_000 }
 /** The backoff between attempts to replace a relayed connection by a direct one. */
@@ -19,8 +20,9 @@ export const upgradeBackoff: Backoff = { firstMs: 2_000, longestMs: 60_000 }
  * fails, and costs both ends battery and data, so a pair makes three tries in its first minute.
  *
  * Say that Ada has opened the relayed connection to Ben. She is the `leader`, and he is the
- * `follower`. She tries at once, then he tries, and then she tries again. If Ada cannot be dialled
- * by WebRTC, Ben cannot take his turn, so she is `alone` and makes all three tries.
+ * `follower`, which has nothing to do with tabs. Each number is the wait before one try of that
+ * end. She tries at once, then he tries, and then she tries again. If Ada cannot be dialled by
+ * WebRTC, Ben cannot take his turn, so she is `alone` and makes all three tries.
  */
 export const earlyWebRtcWaitsMs = {
   leader: [0, 15_000],

@@ -8,12 +8,15 @@
  * timeout.
  *
  * Targets come from three sources: the addresses to `join` by, the peers that the store `want`s,
- * and the peers that relays or mDNS `announce`. A target's *reach* is how well it is connected:
- * not at all, relayed, by WebRTC, or directly (`../reach.ts`).
+ * and the peers that relays or mDNS `announce`. A target's *reach* is how well it is connected: not
+ * at all, relayed, by WebRTC, or directly (`../reach.ts`).
  *
- * A proxy or a server in trouble may take each connection and end it a moment later. Every dial
- * succeeds then, and a client turns to another target each time. So a peer that keeps losing its
- * only connection backs off from all targets.
+ * A proxy or a server in trouble may take each connection and end it a moment later, which is a
+ * *quick drop*. A backoff for each target does not help then: every dial succeeds, and after each
+ * drop a client dials another server at once. So a peer that keeps losing its only connection
+ * pauses its dials to all targets.
+ *
+ * This class decides only when to dial. `dialler.ts` makes each attempt.
  *
  * libp2p's own redialling is not enough: it gives up after one attempt over WebSockets, and does
  * not renew relay reservations.
@@ -43,7 +46,10 @@ export interface SupervisorOptions {
   /** A fraction in 0..1, for jitter. */
   fraction(): number
   reach(peer: PeerId): Reach
-  /** True for a member that no connection is kept to. */
+  /**
+   * True for a member of a large cluster to which this peer keeps no standing connection, and which
+   * it dials only to send it a message.
+   */
   isDistant(peer: PeerId): boolean
   /** True for a client, which connects once to each of its addresses to join by. @default false */
   dialsEveryJoin?(): boolean
@@ -78,7 +84,10 @@ interface Target {
   readonly key: string
   peer: PeerId | undefined
   addresses: readonly string[]
-  /** Its addresses on the LAN and at the relays that are no members, while it is there. */
+  /**
+   * The addresses at which mDNS or a `dynamesh relay` has announced the peer. They are withdrawn
+   * when the peer leaves.
+   */
   announced: readonly string[]
   /** True if the target was given as an address to join by. */
   isJoin: boolean
@@ -88,7 +97,10 @@ interface Target {
   failures: number
   /** When the backoff ends, by the monotonic clock. */
   dueMs: number
-  /** No dial before this time, whatever else happens. */
+  /**
+   * The end of the penalty for a refusal or a broken protocol. Unlike `dueMs`, it is not shortened
+   * by a new address or by the return of the network.
+   */
   penalisedUntilMs: number
   /** Is set while a dial is under way, and aborts that dial. */
   attempt: AbortController | undefined
@@ -97,7 +109,10 @@ interface Target {
 /** A peer that is connected. */
 interface Link {
   readonly sinceMs: number
-  /** No try of WebRTC before this time: see {@link earlyWebRtcWaitsMs}. */
+  /**
+   * The earliest time for the next try to replace a relayed connection by WebRTC. See {@link
+   * earlyWebRtcWaitsMs}.
+   */
   webRtcDueMs: number
   /** The waits before the early tries that are left. */
   readonly earlyWaitsMs: number[]
@@ -174,7 +189,9 @@ export class ConnectionSupervisor {
 
   /**
    * Sets the addresses at which relays or mDNS have announced a peer. It is dialled whether or not
-   * it is wanted: it may belong to a ring that was founded apart from this one.
+   * it is wanted: it may have founded a ring of its own while it was alone, and the two rings can
+   * merge only once they are connected. `isNewcomer` is true if the peer has just arrived at the
+   * relay.
    */
   announce(peer: PeerId, addresses: readonly string[], isNewcomer: boolean): void {
     const target = this.#ensureTarget(peer, peer)
@@ -184,8 +201,9 @@ export class ConnectionSupervisor {
       target.attempt?.abort(addressesChanged)
     target.announced = addresses
     if (hasNewAddress) {
-      // When Ben arrives at a relay, all members hear of him at once. They wait, and let Ben dial
-      // them, because he limits how many of his dials run at a time.
+      // When Ben arrives at a relay, all members hear of him at once. If they all dialled him, he
+      // would have to make all those handshakes together. So they wait and let Ben dial them,
+      // because he limits how many of his dials run at a time.
       const waitMs = isNewcomer ? tieBreakMs * (3 + 2 * this.#options.fraction()) : 0
       target.failures = 0
       target.dueMs = Math.max(this.#options.clock.monotonicMs() + waitMs, target.penalisedUntilMs)
@@ -379,8 +397,10 @@ export class ConnectionSupervisor {
   }
 
   /**
-   * In a large cluster a `join` peer is not redialled while other peers are connected: a thousand
-   * members would overload it.
+   * True for a target that is only an address to join by, and need not be dialled. All members of a
+   * large cluster have the same few such addresses, and a thousand standing connections would
+   * overload those peers. So a distant one is not dialled while any other peer is connected. The
+   * exception is a client's first dial of each address.
    */
   #isUnneededJoinPeer({ peer, isWanted, wasConnected }: Target): boolean {
     if (isWanted) return false
@@ -437,7 +457,8 @@ export class ConnectionSupervisor {
     target.attempt = attempt
     this.#runningDials++
     try {
-      // A target that is only an address accepts any peer, whoever has answered there before.
+      // A target whose key is an address accepts any peer there, even if another peer has answered
+      // at that address before.
       const expectedPeer = target.key === target.peer ? target.peer : undefined
       target.peer = await this.#options.dial(
         expectedPeer,
@@ -451,7 +472,9 @@ export class ConnectionSupervisor {
     } catch (error) {
       this.#dialFailed(target, error, currentReach, attempt.signal)
     } finally {
-      // The first dial of an announced peer ends with its circuit, before WebRTC is tried.
+      // An attempt normally includes a try of WebRTC, so the next try is postponed. But the first
+      // dial of an announced peer stops as soon as it has a relayed connection. WebRTC has not been
+      // tried then, and stays due.
       if (currentReach !== 'not' || target.announced.length === 0) this.#postponeWebRtc(target)
       this.#runningDials--
       target.attempt = undefined
@@ -464,7 +487,8 @@ export class ConnectionSupervisor {
     if (signal.reason === addressesChanged) this.#backOff(target, redialBackoff)
     else if (!signal.aborted || signal.reason === superseded)
       this.#backOff(target, this.#backoffAfter(error, reachBefore))
-    // The supervisor was stopped and started again during the dial, or has dropped the target.
+    // Otherwise the dial was aborted by `stop`, or because the target was dropped. If the
+    // supervisor runs again by now, that was no failure, and needs no backoff.
     else if (this.#isRunning) this.#retryNow(target)
   }
 

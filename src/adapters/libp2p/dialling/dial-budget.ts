@@ -3,7 +3,8 @@
  *
  * Each member publishes her own addresses, and the others dial them. If Ben published the address
  * of a stranger's server, the whole cluster would flood that server. So one port is dialled only a
- * few times a minute. One host may run many peers, and may be dialled more often.
+ * few times a minute. One machine (`host`) may run many peers, so it has a higher limit for all its
+ * ports together.
  *
  * Dials through a relay have their own count for that relay's port. Otherwise, dials to closed tabs
  * would use up the budget for reaching the relay itself.

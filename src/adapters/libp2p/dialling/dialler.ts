@@ -7,6 +7,11 @@
  * A *reach* says how well a peer is connected (`../reach.ts`). A *barrier* is a reason why an
  * address may not be dialled at all. A *front address* is the host and port of a URL to join by,
  * which may be a proxy or a load balancer.
+ *
+ * A *session* is a connection with its hello exchange. The *list of peers* is the file
+ * `dynamesh.json` that a web server serves. An *attempt* is one call of `dial`, and has a *try* for
+ * each address. A try has a short timeout, so that a dead address does not hold up the next. One
+ * extra *long try* at the end gives a slow link its chance.
  */
 import type { Libp2p } from '@libp2p/interface'
 import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
@@ -50,20 +55,22 @@ export interface DiallerDependencies {
     readonly logger?: Logger
     readonly metrics?: Metrics
   }
+  /** Returns the libp2p node, or `undefined` before it has started. */
   host(): Libp2p | undefined
   ownAddresses(): readonly string[]
   /** True when the cluster was joined by an address within this network. */
   isLocal(): boolean
   /**
-   * True for a server that this peer must reach although a balancer may stand in front of it. A
-   * client needs only any one.
+   * True for a server that this peer, as a member, must reach in particular, so that it is also
+   * dialled through the load balancer that may stand in front of it. It is false in a client, for
+   * which any server will do.
    */
   isBehindBalancer(peer: PeerId): boolean
   /** True for a client that has been connected before. */
   isReturning?(): boolean
   /** True for a client that has nothing to send. */
   canWait?(): boolean
-  /** True for a relay that is no member. */
+  /** True for a `dynamesh relay`, as opposed to a member that relays for others. */
   isRendezvous?(relay: PeerId | undefined): boolean
   session(connectionId: string): Session | undefined
   reach(peer: PeerId): Reach
@@ -104,8 +111,10 @@ const fastLink = { listMs: 3000, attempts: 3 } as const
 const staggerMs = { poll: 500, longest: 300_000 } as const
 
 /**
- * How much of its first reconnect delay a device with unsent work waits. All tabs ask for their
- * delays within about four seconds, and a hundred handshakes on top of that would stall the app.
+ * A server that has just restarted tells each returning client to wait for `waitMs`, to spread out
+ * their handshakes. This returns the shorter time that a device with unsent work waits instead. It
+ * is not zero, because all tabs fetch the list of peers within about four seconds, and a hundred
+ * handshakes on top of that would stall the app's server.
  */
 const shortenedDelayMs = (waitMs: number): number => Math.min(waitMs, 4000 + waitMs / 3, 14_000)
 
@@ -119,7 +128,10 @@ export class Dialler {
   /** The addresses to join by, and what has become of the dials to them. */
   readonly entrances: JoinAddresses
   readonly obstacles: Obstacles
-  /** The paths of the URLs to join by, for each origin whose server stands behind one. */
+  /**
+   * For the origin of each URL to join by, the path at which its server takes WebSockets. The
+   * WebSocket transport looks it up, because a multiaddr cannot carry the path.
+   */
   readonly webSocketPaths: Map<string, string> = new Map()
   readonly #dependencies: DiallerDependencies
   readonly #context: DialContext
@@ -234,7 +246,8 @@ export class Dialler {
       const { addresses, webSocket } = list
       if (webSocket !== undefined) this.webSocketPaths.set(webSocket.origin, webSocket.path)
       this.#listedByUrl.set(url, addresses)
-      // All servers may be given the same URL to join by, so the list may name this very peer.
+      // All servers may be given the same URL to join by, so the list may name this very peer. The
+      // URL then counts as answered, so that no warning says that it leads to nobody.
       if (addresses.some(address => address.endsWith(this.#dependencies.self)))
         this.entrances.answered(url)
       const peer = await this.dial(
@@ -275,8 +288,9 @@ export class Dialler {
 
   /**
    * Waits for the delay by which a server that has just started staggers the reconnects of its
-   * clients. After the delay the list is fetched again, and may ask for a further delay. A click
-   * ends the wait.
+   * clients. After the delay the list is fetched again, and may ask for a further delay. Only a
+   * client that was connected before waits. One with unsent work waits less, and a click or a
+   * keystroke of the user ends the wait.
    */
   async #awaitReconnectDelay(url: string, first: PeerList, signal: AbortSignal): Promise<PeerList> {
     const { clock } = this.#dependencies.options
@@ -326,8 +340,9 @@ export class Dialler {
         () => reach() === 'relayed'
       )
     if (reach() !== 'not') return
-    // A server behind a proxy may publish only inner addresses. They are not why it is out of
-    // reach.
+    // A server behind a proxy may publish only private addresses, which this peer may not dial. To
+    // report that would mislead, so the server's addresses from the lists of peers are taken into
+    // account too.
     const listed = this.#allListed().filter(address => peer !== undefined && address.endsWith(peer))
     const obstacle = this.#obstacleOfDials([...addresses, ...listed], error)
     if (peer !== undefined) this.obstacles.set(peer, obstacle)
@@ -386,7 +401,8 @@ export class Dialler {
   }
 
   async #dialOne(attempt: DialTry, isUpgrade: boolean, cancelled: AbortSignal): Promise<PeerId> {
-    // A relay announces all members at once, and each dial makes a key pair.
+    // A relay announces all members at once, and each dial computes a key pair. Yielding to the
+    // event loop before each relayed dial keeps a page responsive.
     if (attempt.address.relayed) await this.#dependencies.options.transports.nextTask?.()
     const host = this.#dependencies.host()
     if (host === undefined) throw new StoreError('ERR_CLOSED', 'The network is not started.')
@@ -410,7 +426,8 @@ export class Dialler {
           : error
       })
       .finally(cancelTimeout)
-    // A refusal is reported separately.
+    // Somebody has answered, so the address is right and needs no warning. If that peer goes on to
+    // refuse this one, the session reports it.
     this.entrances.answered(attempt.address.peer ?? attempt.address.text)
     this.#warnIfReplaced(attempt.address.text, connection.remotePeer.toString())
     const session = this.#dependencies.session(connection.id)
@@ -419,7 +436,10 @@ export class Dialler {
     return session.peer
   }
 
-  /** A dial through a connected relay opens no new socket, so it needs no budget. */
+  /**
+   * Takes one dial from the budget for this minute (`dial-budget.ts`), and returns false if that is
+   * used up. A dial through a connected relay opens no new socket, so it needs no budget.
+   */
   #mayDialAgain({ text, multiaddr, relay }: ParsedAddress): boolean {
     // The budget counts dials by host and port. Say that a server has come back there with a new
     // peer id: the failed dials of its former id must not block the new one. So the addresses that
@@ -484,7 +504,8 @@ export class Dialler {
   }
 
   /**
-   * True for an address of this process. A host name is assumed to be one, and so is a balancer.
+   * True if the address may lead to this very process. This peer cannot tell where a host name or a
+   * balancer leads, so those count too.
    */
   #mayBeOwn(address: ParsedAddress): boolean {
     const isName = address.text.startsWith('/dns')

@@ -6,6 +6,9 @@
  * An address can fail in two ways. A *barrier* forbids the dial before it is tried, such as a
  * transport that is not supported. A *diagnosis* is what the platform finds out about a dial that
  * was tried and has failed.
+ *
+ * The *list of peers* is the file `dynamesh.json`, which a peer fetches from a URL to learn the
+ * addresses behind it.
  */
 import type { Connection } from '@libp2p/interface'
 import { membersMax } from '../../../dynamo/core/limits.ts'
@@ -55,8 +58,10 @@ export function dialObstacle(
 }
 
 /**
- * Combines the diagnoses of a peer's addresses. If the browser blocks one transport while another
- * gets no answer, the reason is `no-answer`.
+ * Combines the diagnoses of the addresses that were dialled, into one message. `undefined` among
+ * them stands for an address that has failed without a known cause. Say that the browser blocks one
+ * transport, while another just gets no answer. The other could have worked, so the reason is
+ * `no-answer`, and the message mentions the block too.
  */
 function combined(diagnoses: readonly (Obstacle | undefined)[]): Obstacle | undefined {
   const known = diagnoses.filter(obstacle => obstacle !== undefined)
@@ -189,6 +194,8 @@ export class Obstacles {
     this.#stopped.abort()
   }
 
+  // Asks the platform why WebRTC fails on this device's network. That opens a test connection to
+  // the STUN and TURN servers, so the result is used for a minute.
   #probed(): Promise<Obstacle> {
     const { clock, transports, iceServers = async () => [] } = this.#options
     const atMs = clock.monotonicMs()

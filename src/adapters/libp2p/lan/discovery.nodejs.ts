@@ -1,6 +1,10 @@
 /**
  * mDNS discovery: finds the peers of a cluster on every private IPv4 network of this machine. An
  * answer is only a hint where to dial: the hello decides who is let in.
+ *
+ * Each network interface has a *link*, which is its mDNS socket. Queries ask for the cluster's
+ * `tags`, which are DNS-SD service names. A *review* every few seconds follows the changes of the
+ * interfaces, sends a query if one is due, and forgets the peers that have stopped answering.
  */
 import { networkInterfaces } from 'node:os'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
@@ -104,8 +108,9 @@ export class MdnsDiscovery implements LanDiscovery {
 
   /**
    * Returns the addresses that this peer listens on, for the link of one interface. Without a DHCP
-   * server, a machine has only a link-local address. libp2p leaves those out when it expands
-   * `0.0.0.0`, so the ports are taken from the loopback addresses of that expansion.
+   * server, a machine has only a link-local address, such as 169.254.3.7. libp2p leaves those out
+   * when it expands `0.0.0.0` into the machine's addresses. It does list 127.0.0.1 with the same
+   * ports, so the link-local address is put in the place of that one.
    */
   #listeningAt(cidr: string): readonly Multiaddr[] {
     const { listen = [], listening } = this.#options
@@ -129,8 +134,9 @@ export class MdnsDiscovery implements LanDiscovery {
   }
 
   /**
-   * Checks whether another process uses this peer's id. The peer's own answers are ignored, which
-   * it hears on each interface.
+   * Is called for an answer with this peer's own id. Usually that is the peer's own answer, which
+   * it hears on each interface. If the answer has addresses that are not its own, they are dialled,
+   * to find out whether another process uses the same identity.
    */
   async #heardOwnId(addresses: readonly string[]): Promise<void> {
     const own = [...this.#links.keys()].flatMap(cidr => this.#listeningAt(cidr).map(String))
@@ -168,6 +174,7 @@ export async function searchLan(
     changed: peer => void peers.add(peer)
   })
   for (let query = 0; query < search.queries && peers.size === 0; query++) {
+    // Each `start` sends a query at once.
     discovery.start()
     await new Promise<void>(resolve => void options.clock.schedule(search.everyMs, resolve))
   }

@@ -1,6 +1,7 @@
 /**
  * When mDNS queries are due. Multicast wakes every device on a Wi-Fi, so queries become rare while
- * nothing changes (RFC 6762, section 5.2). A newcomer's own queries find the others at once.
+ * nothing changes (RFC 6762, section 5.2). That delays no peer that has just started, because its
+ * own queries find the others at once.
  */
 
 /** The pause is a quarter of the time since the last change, up to this. */

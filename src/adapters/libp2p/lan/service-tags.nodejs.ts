@@ -7,10 +7,12 @@ import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { LanCluster } from '../../../dynamo/ports/network.ts'
 
 /**
- * Returns one name for each secret or authority, so that peers still meet while a key is rotated.
+ * Returns one name for each of the cluster's secrets, and for each *authority*, which is a key that
+ * may sign its tickets. While a key is rotated there are two, and peers meet if they share either.
  */
 export function serviceTags({ cluster, clusterKeys, authorities }: LanCluster): readonly string[] {
-  // Ed25519 is deterministic, so every peer gets this signature. It is never sent.
+  // A signature of a fixed text serves as a secret that is derived from the cluster's key. Ed25519
+  // is deterministic, so every peer gets the same signature. It is never sent.
   const roots = [...clusterKeys.map(key => key.sign(encodeUtf8('dynamesh lan 1'))), ...authorities]
   return (roots.length > 0 ? roots : ['open']).map(root => {
     const digest = createHmac('sha256', root).update(cluster).digest('hex')

@@ -13,8 +13,8 @@ interface Components {
 }
 
 /**
- * Returns the host's settings that save this work. Unless libp2p is debugged, it gets a silent
- * logger, because it makes two dozen loggers for each connection.
+ * Returns the settings of the libp2p node that save this work. Unless libp2p is debugged, it gets a
+ * silent logger, because it makes two dozen loggers for each connection.
  */
 export function lessBookkeeping(isDebugged: boolean): NonNullable<Transports['settings']> {
   return {

@@ -1,6 +1,6 @@
 /**
- * A timer that libp2p leaves running when it stops. It would keep a Node.js process alive for
- * another second. `last-heartbeat.ts` ends one of gossipsub.
+ * Cancels a timer that libp2p leaves running when it stops. The timer would keep a Node.js process
+ * alive for another second. `last-heartbeat.ts` does the same for a timer of gossipsub.
  */
 import type { Startable } from '@libp2p/interface'
 import { optionalPart, optionalParts } from './private-parts.ts'
@@ -11,8 +11,8 @@ interface AddressUpdater {
 }
 
 /**
- * A service that ends the debounced update of the host's own addresses. Each closing listener would
- * start it again.
+ * A libp2p service whose `stop` cancels the debounced update of the node's own addresses. It also
+ * replaces the update by a no-op, because each listener that closes would schedule it again.
  */
 export function addressUpdateStopper({
   addressManager

@@ -7,10 +7,11 @@
  * close event follows.
  *
  * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of
- * such frames kept a peer busy for 1.5 s. So only a few frames are accepted before admission.
+ * such frames kept a peer busy for 1.5 s. So only a few frames are accepted until the other peer is
+ * *admitted*, which means that its hello was accepted.
  *
- * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read took 450
- * MB. Here that ends the connection.
+ * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read the
+ * answers took 450 MB of memory. Here the connection is aborted once too many answers are unread.
  */
 import type {
   ComponentLogger,

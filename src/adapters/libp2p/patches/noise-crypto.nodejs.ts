@@ -1,9 +1,9 @@
 /**
- * The primitives of Noise through OpenSSL, with each session's cipher key prepared once.
+ * Faster cryptography for Noise, libp2p's encryption of connections, under Node.js. It uses OpenSSL
+ * in place of JavaScript, where key agreement was the largest cost of opening a connection.
  *
- * Node.js derives a key object from raw bytes on every call otherwise, which costs more than
- * encrypting a short message does. Key agreement in JavaScript was the largest share of opening a
- * connection.
+ * Given raw key bytes, Node.js would make a key object on every call, which costs more than
+ * encrypting a short message does. So each key object is made once, and cached.
  */
 import {
   createCipheriv,
@@ -39,9 +39,9 @@ const publicPrefix = Buffer.from('302a300506032b656e032100', 'hex')
 
 const portableCipher = new ChaCha20Poly1305(newInstance())
 /**
- * Messages below this size go to WebAssembly, which has encrypted them before OpenSSL is set up. A
- * runtime that is built on BoringSSL, as Bun and Electron are, does not offer this cipher, so there
- * all messages do.
+ * Messages below this size go to a cipher in WebAssembly, which encrypts them in less time than it
+ * takes to set up a call to OpenSSL. A runtime that is built on BoringSSL, as Bun and Electron are,
+ * does not offer this cipher, so there all messages do.
  */
 const nativeBytesMin = getCiphers().includes(algorithm) ? 1200 : Number.POSITIVE_INFINITY
 
@@ -54,7 +54,7 @@ const publicObject = memoized(raw =>
   createPublicKey({ key: Buffer.concat([publicPrefix, raw]), type: 'spki', format: 'der' })
 )
 
-/** Noise's primitives by the platform; what is cheap stays libp2p's own. */
+/** Replaces the costly primitives of Noise. The cheap ones stay libp2p's own. */
 export const nodejsNoiseCrypto: ICryptoInterface = {
   ...pureJsCrypto,
   hashSHA256: data => createHash('sha256').update(whole(data)).digest(),
@@ -77,8 +77,10 @@ export const nodejsNoiseCrypto: ICryptoInterface = {
     const sealed = gathered(ciphertext)
     const textBytes = sealed.length - tagBytes
     if (textBytes < nativeBytesMin) {
-      // Only a handshake has additional data. libp2p keeps its bytes for as long as the connection
-      // lasts, and with them it would keep 64 kB of the pool of Node.js.
+      // `allocUnsafe` returns a slice of a shared pool of Node.js. libp2p keeps the plaintext of a
+      // handshake message for as long as the connection lasts, and such a slice would keep 64 kB of
+      // that pool alive. So a handshake message, the only kind with additional data, gets its own
+      // buffer.
       const target = additional.length > 0 ? Buffer.alloc(textBytes) : Buffer.allocUnsafe(textBytes)
       const opened = portableCipher.open(key, nonce, sealed, additional, target)
       if (opened === null)

@@ -20,7 +20,9 @@ interface Upgrader {
   _encryptOutbound: (connection: MessageStream, options: unknown) => Promise<unknown>
 }
 
-/** A service of the host: the handshake of Noise leaves together with the proposal to use it. */
+/**
+ * A libp2p service that makes the handshake of Noise leave together with the proposal to use it.
+ */
 export function optimisticEncryption(components: { readonly upgrader: unknown }): object {
   const upgrader = optionalPart<Upgrader>(optionalParts.upgrader, components.upgrader)
   if (upgrader === undefined) return {}
@@ -65,7 +67,7 @@ export function optimisticStreams(
  */
 function presumeAgreement(stream: MessageStream, protocol: string): void {
   const receiver = optionalPart<Receiver>(optionalParts.receiver, stream)
-  // An end that has spoken first is left to libp2p.
+  // If the other end has already sent bytes, the negotiation is left to libp2p, unpatched.
   if (receiver === undefined || stream.readBufferLength > 0) return
   const onData = receiver.onData.bind(receiver)
   let expected = concatBytes(lineOf('/multistream/1.0.0'), lineOf(protocol))

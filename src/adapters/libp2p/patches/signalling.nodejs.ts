@@ -2,9 +2,11 @@
  * Holds ICE candidates back until they are safe to send. Without that, some WebRTC dials under
  * Node.js hang until their timeout, and more of them on a busy machine.
  *
- * libdatachannel gives an answer to its ICE thread before it stores the answer's fingerprint. If
- * the other end already has this end's candidates, DTLS can run in between, and then refuses the
- * certificate. So a dialler's candidates wait until it has applied the answer.
+ * Say that Ada dials Ben, and gets his SDP answer, which has the fingerprint of his certificate.
+ * libdatachannel, the WebRTC of Node.js, gives the answer to its ICE thread before it stores that
+ * fingerprint. If Ben already has Ada's candidates, the DTLS handshake can run in between. Ada then
+ * has no fingerprint to compare, and refuses Ben's certificate. So Ada sends her candidates only
+ * once she has applied the answer.
  */
 import type { Connection, Stream } from '@libp2p/interface'
 import { Reader } from '../../../dynamo/core/bytes/codec.ts'
@@ -25,7 +27,9 @@ export function withLateCandidates(create: TransportFactory): TransportFactory {
         components,
         stream => (release = holdCandidates(stream))
       )
-      // A transport for this dial alone opens no stream but this dial's.
+      // Each dial gets a transport of its own, so the one stream that this transport opens is the
+      // dial's signalling stream. libp2p reports `webrtc:read-ice-candidates` once it has applied
+      // the answer.
       return create(watchedComponents).dial(address, {
         ...options,
         onProgress: event => {
@@ -38,7 +42,11 @@ export function withLateCandidates(create: TransportFactory): TransportFactory {
   }
 }
 
-/** A dial signals on a connection that exists, or on a circuit that it opens. */
+/**
+ * Returns components that report each new stream to `opened`. A dial opens its signalling stream
+ * either on a connection that exists, or on a relayed one that it dials first, so both ways are
+ * wrapped.
+ */
 function watchingStreams(components: Components, opened: (stream: Stream) => void): Components {
   const { connectionManager, transportManager } = components
   const watched = (connection: Connection): StreamOpener => ({

@@ -1,8 +1,11 @@
 /**
- * libp2p's WebSockets, which here open their sockets at a path, or take one that was opened early.
+ * Patches how libp2p's WebSocket transport opens a socket, in three ways:
  *
- * A socket whose dial is aborted is closed at once. Chromium opens one at a time to a host, so one
- * that gets no answer would hold up all others for minutes; under Node.js it keeps the process alive.
+ * - It can open the socket at a path, for a server that a proxy serves below one.
+ * - It can take over a socket that a page has opened ahead of time (`../early-dial.ts`).
+ * - It closes a socket at once when its dial is aborted. Chromium opens only one WebSocket at a
+ *   time to a host, so one that gets no answer would hold up all others for minutes. Under Node.js
+ *   it would keep the process alive.
  */
 import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
@@ -39,7 +42,8 @@ export function patchedWebSockets(
       const query = peer === undefined ? '' : `?to=${peer}`
       const atRoot = (): Promise<WebSocket> => openSocket(origin, options?.signal, early)
       if (path === undefined) return atRoot()
-      // A proxy may also serve the list of peers below a path, and WebSockets at its root.
+      // If no socket opens at the path, the root is tried. A proxy may serve `dynamesh.json`, from
+      // whose URL the path was taken, below a path, and WebSockets at its root.
       const fallback = path === '/' ? undefined : atRoot
       return openSocket(origin + path + query, options?.signal).catch(fallback)
     }

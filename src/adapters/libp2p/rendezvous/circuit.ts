@@ -1,12 +1,13 @@
 /**
  * A *circuit* is a stream of bytes to another peer through a relay. libp2p runs Noise and yamux on
- * it, as on TCP. Flow control is by *credit*: the number of bytes that the receiver allows the
- * sender to send.
+ * it, as on TCP. All circuits of a peer share its one WebSocket to the relay, and take turns in
+ * that socket's `FairQueue`, which cuts their bytes into chunks. Flow control is by *credit*: the
+ * number of bytes that the receiver allows the sender to send.
  *
  * Noise delivers only whole messages. With ten circuits on 64 kbit/s, a message of 16 KiB takes 20
  * s, in which the layers above would take the peer for dead. So the circuit itself reports a slow
  * transfer at both ends. The receiver sees chunks arrive, and tells the sender by giving credit
- * earlier than usual.
+ * earlier than usual. Both ends then call `moved`, which counts as a sign of life.
  */
 import {
   AbstractMultiaddrConnection,

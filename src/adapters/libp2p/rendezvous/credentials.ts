@@ -57,11 +57,12 @@ export class Credentials {
 }
 
 /**
- * Derives a topic from the cluster's key. That key itself signs tickets, so it must sign nothing
- * that a relay chose.
+ * Derives a topic from the cluster's key. The topic needs a key of its own, because it signs the
+ * relay's challenges. The cluster's key signs tickets, so it must sign nothing that a relay chose.
  */
 function topicOf(clusterKey: Identity): Topic {
-  // Ed25519 is deterministic, so every peer gets this signature. It is never sent.
+  // A signature of a fixed text serves as a secret that is derived from the cluster's key. Ed25519
+  // is deterministic, so every peer gets the same signature. It is never sent.
   const root = clusterKey.sign(encodeUtf8('dynamesh relay topic 1'))
   const derive = (purpose: string): Uint8Array => hmac(sha256, root, encodeUtf8(purpose))
   return {
