@@ -11,6 +11,7 @@ const problem = nodeVersionProblem()
 if (problem === undefined) {
   const [, , command, ...words] = process.argv
   const keepsMailboxes = command === 'relay' && words.some(word => word.startsWith('--mailboxes'))
+  // These commands run for long, and save memory with a smaller young generation in V8's heap.
   if (command === 'start' || keepsMailboxes) restartWithSmallYoungHeap()
   // The compile cache speeds up later starts. Deno lacks the function, so it is not imported above.
   const loader: { readonly enableCompileCache?: () => unknown } = await import('node:module')

@@ -6,6 +6,11 @@
  *
  * A *member* stores data, listens and gossips, while a *client* only dials servers. An `Obstacle`
  * tells the user why a peer is not reached.
+ *
+ * A *host* is the libp2p node. There are two kinds of relay. A member may forward connections for
+ * other members, who hold a *reservation* there. The option `relays` names instances of
+ * `dynamesh relay`, which are no members. A *lane* is one of a connection's two streams, for
+ * requests and for bulk transfers.
  */
 import type { Connection, Libp2p, Transport } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -33,12 +38,18 @@ import type { StallWatch } from './sessions/stall-watch.ts'
 /** Makes a transport from the parts of a libp2p host. */
 export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
 
-/** Receives inbound connections on a platform that listens on sockets. */
+/**
+ * The policy for inbound connections, which the listeners of Node.js ask about each socket and each
+ * HTTP request (`admission/entrance.ts`).
+ */
 export interface Entrance {
   /** How many connections are not admitted yet, and not silent. */
   readonly pendingConnections: number
   accept(host: string, port: number, end: () => void): PendingConnection
-  /** False for an HTTP request that may neither connect nor read the list of peers. */
+  /**
+   * False for an HTTP request that may neither connect nor read `dynamesh.json`, the list of
+   * addresses to dial.
+   */
   isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */
   peerList?(): string
@@ -260,14 +271,20 @@ export interface Mesh {
    * port will do, one of the `earlier` addresses is tried first.
    */
   listen(manager: TransportManager, earlier: readonly string[]): Promise<void>
-  /** Asks an admitted member whether it gossips, and relays. Gossip with it begins only then. */
+  /**
+   * Asks an admitted member, by libp2p's identify protocol, whether it gossips and whether it
+   * offers to relay. Gossip with that member begins only after this.
+   */
   meet(connection: Connection): void
-  /** Makes the windows of a connection's lanes. `undefined` if it needs no pacing. */
+  /**
+   * Returns what makes the congestion windows of a connection's lanes, which keep them from
+   * flooding a slow link. Returns `undefined` if the connection needs none.
+   */
   pacingOf(connection: ConnectionInfo): PacedWindowFactory | undefined
   publish(bytes: Uint8Array): void
   /** True while this peer has a reservation there. */
   isRelay(peer: PeerId): boolean
-  /** Forgets relays that are gone, and asks others. */
+  /** Forgets the relaying members that are gone, and asks others for a reservation. */
   review(): void
   stop(): void
 }

@@ -1,6 +1,9 @@
 /**
  * The transports of a browser tab: WebSockets to servers, WebRTC to other tabs, relays to find
  * them.
+ *
+ * This file implements `TransportSet`, through which the libp2p network uses its platform.
+ * `nextTask` yields to the event loop, so that the page can draw between the steps of the start.
  */
 import { connectionsMaxBrowser } from '../../dynamo/core/limits.ts'
 import type { Obstacle } from '../../dynamo/ports/network.ts'
@@ -47,8 +50,8 @@ export function browserTransports(
       connection.remoteAddr.getComponents().some(({ name }) => name.startsWith('webrtc')) &&
       (await loadMembers()).usesTurn(connection),
     loadMesh: async options => {
-      // The protocol has just started in this task, so the mesh gets its own, and the page can
-      // draw.
+      // The peer's protocol has just started in this task. The *mesh*, which is a member's gossip
+      // and relaying, is built in the next task, so that the page can draw in between.
       await nextTask()
       return (await loadMembers()).createMesh(options)
     },

@@ -1,6 +1,8 @@
 /**
- * What a page's code gets for `#webrtc` where it is bundled for Node.js, as when Next.js renders a
- * client component. A bundler would fail on the native module, so it is told to leave the import.
+ * Browser code imports libp2p's WebRTC as `#webrtc`. `package.json` maps that name to this file
+ * when such code is bundled for Node.js, as when Next.js renders a client component on its server.
+ * A bundler would fail on WebRTC's native module, so `webpackIgnore` tells it to leave the import
+ * alone.
  */
 import type * as WebRtc from '@libp2p/webrtc'
 

@@ -6,8 +6,8 @@
  * over the Wi-Fi, which is dead, and `fetch` may send her request on it. That connection is now
  * busy, so a copy of the request takes another one, and gets through.
  *
- * This serves the callers that have no WebSocket to the relay: a first visit, the check of a closed
- * group, and a member whose relay offers no WebSocket.
+ * This serves the callers that have no WebSocket to the relay: a first visit, the check for new
+ * edits in a group whose peer is not running, and a member whose relay offers no WebSocket.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 

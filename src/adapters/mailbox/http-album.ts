@@ -2,6 +2,10 @@
  * The HTTP client of an *album*, which holds a group's files at a relay, beside its mailbox. A
  * *statement* is a member's signed declaration of the files that the group uses. The relay is not
  * trusted, so each answer is checked.
+ *
+ * A member's device uses it to upload a file in parts, to download one, and to declare a statement,
+ * which tells the relay which files it must keep. Each request that writes is signed with the
+ * group's `keys`. A file's name ends with its size, which `bytesOfName` reads.
  */
 import { boundedFetch, type Answer, type BoundedRequest } from './bounded-fetch.ts'
 import { systemClock } from '../system/system-clock.ts'
@@ -26,7 +30,10 @@ import type { RequestKeys } from '../../relay-formats/signed-request.ts'
 const shortAnswerBytesMax = 2048
 /** The size limit of an answer with all names of an album, or with a signed statement. */
 const listBytesMax = 2 * statementBytesMax
-/** A download is resumed, so it loses little if it gives up a silent connection. */
+/**
+ * The longest silence during a download. It is short, because the next request resumes where this
+ * one has stopped, so giving up a connection too soon loses little.
+ */
 const downloadPauseMsMax = 8000
 
 type Request = Omit<BoundedRequest, 'url' | 'answerBytesMax'> & {

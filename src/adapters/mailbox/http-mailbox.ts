@@ -27,7 +27,10 @@ const listingBytesMax = 64 * mailboxSegmentsMax
  * only once.
  */
 const hedgedBytesMax = 8192
-/** A download that can be resumed loses little if it gives up a connection too soon. */
+/**
+ * The longest silence during a download that can be resumed. It is short, because giving up such a
+ * connection too soon loses little.
+ */
 const resumablePauseMsMax = 8000
 
 const bodyLimitRemedy = 'Its operator must allow bodies of 10 MiB (client_max_body_size in nginx).'
@@ -191,8 +194,9 @@ function foreignProblem(status: number): string {
 }
 
 /**
- * To a page, an answer without CORS headers looks like a broken network. Such are a proxy's 413, and
- * the 404 of a relay without mailboxes. But any page may read a relay's `/health`.
+ * Explains a request that has failed without an answer. To a web page, an answer without CORS
+ * headers looks like a broken network. A proxy's 413 has none, and nor has the 404 of a relay
+ * without mailboxes. But any page may read a relay's `/health`, so that tells these cases apart.
  */
 async function diagnose(
   relay: string,

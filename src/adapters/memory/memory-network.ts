@@ -3,7 +3,8 @@
  *
  * It keeps the contract of `Network`, with real asynchrony: nothing is delivered within the call
  * that sends it, hellos are exchanged and checked, queues are bounded, `cut` stops all traffic. It
- * never loses, duplicates or reorders a message of a connection; the simulation does.
+ * never loses, duplicates or reorders a message of a connection. Such faults are left to the
+ * simulator.
  *
  * The networks find each other in a shared *hub*, a map by peer id. A *hello* is the handshake
  * message. Each connection has two *lanes*, which are queues for requests and for bulk data. A

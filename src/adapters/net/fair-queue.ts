@@ -3,10 +3,11 @@
  * peer through a relay. A peer has a queue for its uplink, and the relay has one for that peer's
  * downlink.
  *
- * The circuits are served round-robin, a chunk at a time, within one window (`socket-window.ts`).
- * As in FQ-CoDel, a circuit that had nothing queued need not wait for a whole round, so a handshake
- * overtakes ten photos. Control messages, such as heartbeats and credit, do not go through this
- * queue.
+ * The circuits are served round-robin, a chunk at a time, within one congestion window
+ * (`socket-window.ts`). A WebSocket does not tell what has arrived, so the queue sends pings
+ * between the chunks, and each pong acknowledges the bytes before its ping. As in FQ-CoDel, a
+ * circuit that had nothing queued need not wait for a whole round, so a handshake overtakes ten
+ * photos. Control messages, such as heartbeats and credit, do not go through this queue.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import { SocketWindow } from './socket-window.ts'
@@ -53,8 +54,8 @@ export class FairQueue {
   }
 
   /**
-   * Queues bytes. What is pushed before the next microtask shares a message, because each message
-   * costs a page time.
+   * Queues bytes. What is pushed before the next microtask shares a message, because each WebSocket
+   * message costs a web page CPU time.
    */
   push(circuit: number, piece: Uint8Array): void {
     const backlog = this.#backlogs.get(circuit) ?? this.#addBacklog(circuit)

@@ -34,8 +34,8 @@ export function clientsBehind(proxies: readonly string[]): ClientOf {
     const hops = [...head.matchAll(/\r\nx-forwarded-for:([^\r]*)/gi)]
       .flatMap(([, list = '']) => list.split(','))
       .map(addressOf)
-    // Each proxy adds the address that it saw. Whatever stands before the first trusted one's entry
-    // was written by the client.
+    // The client is the last address that is no trusted proxy. Whatever stands before that entry
+    // was written by the client, and may be a lie.
     const index = hops.findLastIndex(hop => !isProxy(hop))
     const client = hops[Math.max(index, 0)] ?? ''
     const claim = hops[index - 1] ?? ''

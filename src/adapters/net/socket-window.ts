@@ -4,7 +4,8 @@
  *
  * What is written to a socket waits in FIFO buffers, where nothing can overtake it. If a megabyte
  * for Ada were written at once to a slow link, a short message for Ben would wait behind all of it.
- * So only as much is written as the link carries in a moment.
+ * So only as much is written as the link carries in a fraction of a second. Sizes are multiples of
+ * `cutBytes`, the unit in which the queue cuts its chunks.
  *
  * A WebSocket does not tell what has arrived, so pongs serve as acknowledgements. The other end
  * answers pings in order, and a pong proves that all bytes before its ping have arrived.

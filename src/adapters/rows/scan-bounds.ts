@@ -1,4 +1,7 @@
-/** The first and the last key of a scan, as every storage needs them. */
+/**
+ * Turns the options of a scan (`prefix`, `from`, `after` and `before`) into one lower and one upper
+ * bound. Every storage uses it, so that they all read a range alike.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { ScanRange } from '../../dynamo/ports/storage.ts'
 

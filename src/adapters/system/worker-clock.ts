@@ -1,7 +1,7 @@
 /**
  * A clock for pages: its timers run in a tiny worker, because a browser slows the timers of a
- * hidden page down to one a second, and after five minutes to one a minute, which other peers take
- * for a crash. Timers of workers keep their pace.
+ * hidden page down to one a second, and after five minutes to one a minute, and other peers would
+ * take the late heartbeats of such a tab for a crash. Timers of workers keep their pace.
  *
  * Where no worker is available (a content security policy or Trusted Types forbid it, or there are
  * none), the page's own timers do the work. Until the worker is ready they do it too, so a worker
@@ -59,7 +59,11 @@ class WorkerClock implements Clock {
   #immediatePort: MessagePort | undefined
   /** When the next alarm rings, or `Infinity` if none is set. */
   #alarmMs = Infinity
-  /** When the worker will ring. Its alarm stays set while timers without a delay come and go. */
+  /**
+   * When the worker's own timer will ring. It is kept apart from `#alarmMs`, so that a timer
+   * without a delay can ring in between, and the worker need not be told the same time again
+   * afterwards.
+   */
   #workerAlarmMs = Infinity
   /** Ends the alarm, where the page's own timer is in charge. */
   #cancelAlarm: (() => void) | undefined

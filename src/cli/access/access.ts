@@ -1,6 +1,8 @@
 /**
- * How a command reaches the ring: through the control socket of a peer that runs on this machine,
- * or as a client peer of its own that stores nothing. Both look the same to the command.
+ * The interface by which a command of the command line reads and writes the cluster. There are two
+ * implementations, which look the same to the command. One asks a peer that runs on this machine,
+ * through its *control socket*, a local socket that belongs to its data folder. The other starts a
+ * peer of its own, which stores nothing, and joins the cluster over the network.
  */
 import type { ExpireTicketsResult, RevokeResult } from '../../entry/public.ts'
 import type {
@@ -64,11 +66,18 @@ export interface Access extends RingTools {
 
 /** A peer on this machine. Only a local peer can be told to leave. */
 export interface LocalAccess extends Access {
-  /** `undefined` for a peer without a continuous backup. */
+  /**
+   * Has the peer upload what is due to its continuous backup, and returns what a command needs to
+   * read that backup. `damaged` names objects of the backup that a check has found damaged, and
+   * makes the peer send a new snapshot. Returns `undefined` for a peer without a continuous backup.
+   */
   backup(damaged?: readonly string[]): Promise<BackupAccess | undefined>
   export(): AsyncIterable<Uint8Array>
   import(backup: AsyncIterable<Uint8Array>, stale: ImportOptions['stale']): Promise<ImportResult>
-  /** Resolves when the peer's process begins to block its event loop for that long. */
+  /**
+   * Makes the peer's process block its event loop for that long, so that a backup can copy an app's
+   * SQLite file while nothing writes to it. Resolves when the blocking begins.
+   */
   holdStill(forMs: number): Promise<void>
   /** Resolves when the peer has left. The signal aborts the wait, but the peer keeps leaving. */
   leave(onProgress: (progress: LeaveProgress) => void, signal: AbortSignal): Promise<void>

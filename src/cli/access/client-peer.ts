@@ -83,8 +83,9 @@ export async function joinedPeer(
 }
 
 /**
- * Wraps a peer of this process as an {@link Access}. The peer is gone with the command, so the
- * write quorum `w` is always explicit: fewer acknowledgements are a failure.
+ * Wraps a peer of this process as an {@link Access}. Each write names its quorum `w` explicitly, so
+ * that fewer acknowledgements are a failure. A device could keep such a write and deliver it later,
+ * but this peer is gone when the command ends.
  */
 function peerAccess(peer: Peer, w: number): Access {
   const range = (list: KeyPart, options: RangeOptions = {}): Promise<RangeResult> =>

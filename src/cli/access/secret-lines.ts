@@ -1,8 +1,10 @@
 /**
  * Parses the cluster secrets in the text of a file or a variable: one on each line, between
- * comments. A secret derives the cluster's key, so a line is taken as it is written or refused, and
- * never cleaned. An error names the line, and never quotes it. A line that only looks like a
- * mistake is taken if it begins with the escape `exactMark`.
+ * comments. The cluster's key is derived from the secret, so a secret with stray quotes gives
+ * another key than the same secret without them. Removing such characters would be a guess, and
+ * could lock a peer out of its cluster. So a line is taken as it is written, or refused, and never
+ * cleaned. An error names the line, and never quotes it. A secret that only looks like a mistake
+ * can be written with `exactMark`, the prefix `dynamesh-exact:`, before it.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { CREATED_SECRET, secretRefusal } from '../../store/engine/input/secret.ts'
@@ -53,7 +55,9 @@ function additionTo(line: string): string | undefined {
   if (/^(export\s+\w+|[A-Z][A-Z\d_]{3,})=[^=\s]/.test(line))
     return 'a name before it, as in NAME=value'
   if (/\s#/.test(line)) return 'a comment in it'
-  // `shop:7kq2m-…` is a secret that somebody has composed, and `7kq2m-…,` is a slip.
+  // True if the line has a secret that `dynamesh secret` has made, with other characters around it.
+  // Letters, digits, colons and hyphens do not count, because somebody may have composed
+  // `shop:7kq2m-…` on purpose. But the comma in `7kq2m-…,` is a slip.
   const isDecorated =
     /[^\w:-]/.test(line) && CREATED_SECRET.test(line.replace(/\s/g, '').replace(/\p{Pd}/gu, '-'))
   return (

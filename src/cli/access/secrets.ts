@@ -105,7 +105,10 @@ async function checkedKey(key: string, source: string): Promise<ClusterKey> {
   }
 }
 
-/** A holder of the key is an operator, and issues its own tickets. */
+/**
+ * The credentials for a cluster with an authority. A peer that is given the key signs its own
+ * tickets, with the role of an operator. Any other reads its ticket from a file.
+ */
 async function authorityOptions(
   invocation: Invocation,
   terminal: Terminal
@@ -134,8 +137,8 @@ function ticketOptions(invocation: Invocation, terminal: Terminal): CredentialOp
 }
 
 /**
- * Only `start` has --authority and --ticket-file: the peer of any other command has a new id each
- * time.
+ * Only `start` has --authority and --ticket-file. A ticket is issued for one peer id, and the peer
+ * of any other command has a new id each time.
  */
 function namedAuthorities(invocation: Invocation): readonly string[] {
   return invocation.has('authority') ? invocation.list('authority') : []

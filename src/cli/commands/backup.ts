@@ -43,7 +43,8 @@ export const backupCommand: Command = {
     const file = isPiped ? name : namedPath(terminal, name)
     const access = await localAccess(invocation, terminal)
     const folder = dataFolder(invocation, terminal)
-    // Only the folder of an app has a label (`app.json`). The whole app is saved then.
+    // The *label* is the file `app.json`, which only the data folder of an app has. With a label,
+    // the whole app is saved as an archive. Without one, only the peer's store is saved.
     const label = await readLabel(folder)
     if (label !== undefined)
       await access.status().catch((error: unknown) => {

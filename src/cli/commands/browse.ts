@@ -1,4 +1,9 @@
-/** `dynamesh browse`: a console for the data of an app, or a page that joins a cluster as a peer. */
+/**
+ * `dynamesh browse`: serves a web page on this machine, in which an operator looks at the data.
+ * There are two pages. The *console* runs no peer, and sends its questions to this command, which
+ * reads and writes the cluster for it. The *peer page* is given the cluster's credentials, and
+ * joins as a peer itself. Both prove themselves to this command by a token in their link.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { joinedPeer, leave } from '../access/client-peer.ts'

@@ -120,8 +120,8 @@ async function submitOrder(
         )
     }
   } finally {
-    // A failed cleanup does no harm: an answer expires by itself, and an order that is left is
-    // carried out.
+    // A failed cleanup is ignored. An answer expires by itself, and an order that is left behind is
+    // simply carried out by a back end.
     for (const key of isErasure ? [answerKey] : [orderKey, answerKey])
       await access.delete(key, undefined, { force: true }).catch(() => undefined)
   }

@@ -97,7 +97,11 @@ async function evict(
   return [await access.evict(name, { force, signal }), plan]
 }
 
-/** The command for watching the moves. A network client has none to watch. */
+/**
+ * Returns the command line with which the operator can watch partitions move to their new owners.
+ * It returns `undefined` if this command has joined over the network, because its own peer stores
+ * nothing, and so has no moves to show.
+ */
 function watchCommandOf(invocation: Invocation, terminal: Terminal): string | undefined {
   if (isOverNetwork(invocation, terminal)) return undefined
   const data = invocation.text('data')

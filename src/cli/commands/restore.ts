@@ -1,4 +1,10 @@
-/** `dynamesh restore`: merges a backup into the cluster of a running peer. */
+/**
+ * `dynamesh restore`: brings a backup back, in one of three ways. A server's backup file is merged
+ * into the cluster of a running peer. An app's archive is unpacked into an empty folder. And
+ * without a file, a *restore point*, which is a point in time of the continuous backup, is
+ * restored. A backup is *stale* if it is so old that it could bring back values that were deleted
+ * since.
+ */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { counted } from '../../dynamo/core/text/counted.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
@@ -71,8 +77,8 @@ export const restoreCommand: Command = {
     const file = namedPath(terminal, name)
     if (await isOfApp(file)) return restoreApp(file, invocation, terminal)
 
-    // A cluster's backup is read three times: to check it, to merge it, and to count the values
-    // that later writes have kept out.
+    // A cluster's backup is read three times: to check it, to merge it, and to count its values
+    // that have not come back, because later writes or deletes supersede them (`keptOut`).
     let bytes = 0
     let bytesDone = 0
     const checking = bytesOf(file, length => (bytes += length))

@@ -246,8 +246,9 @@ export const startCommand: Command = {
     // With --files, this module keeps a copy of all files of the group.
     const album = invocation.switch('files') ? await import('../start/album.ts') : undefined
 
-    // A group with a roster of people can move to a new invite link, and each link needs a new
-    // peer.
+    // In a group with people, the owner can replace the invite link, and announces the new one in
+    // the roster. Each link is a cluster of its own, so `serveEachLink` stops the peer when the
+    // group moves, and calls back with a new peer for the new link.
     if (options.roster !== undefined) {
       if (invocation.has('backup'))
         throw usageError(
@@ -398,7 +399,11 @@ function endingText(hasMoved: boolean, hasLeft: boolean): string {
   return 'stopped; the data and the place in the ring are kept'
 }
 
-/** A peer that has stopped itself ends the process with a failure, so that it is started again. */
+/**
+ * Rejects when the peer has stopped itself, after an internal error, or because another server has
+ * taken its continuous backup over. The process then ends with a failure, so that a service manager
+ * starts it again.
+ */
 function untilBroken(peer: BackedUpPeer): Promise<never> {
   return new Promise((_resolve, reject) => {
     peer.stopped().subscribe(reason => {
@@ -439,9 +444,9 @@ async function peerOptions(
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['r', 'w', 'weight']),
     keysMax: invocation.number('keys-max'),
-    // `exactMark` is the escape that says "take this name as it is written". The flag's parser
-    // strips one such mark, and so does the peer. So one is added here, and the peer gets the name
-    // as it was parsed.
+    // `exactMark` is a prefix that says "take this name as it is written", for a name that looks
+    // like a mistake, such as one in quotes. The flag's parser has checked the name, and has
+    // stripped that prefix. The peer would check the name again, so the prefix is put back.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
 }
@@ -451,7 +456,9 @@ async function checkedListenAddresses(
   terminal: Terminal
 ): Promise<readonly string[]> {
   const isOnLan = invocation.switch('lan')
-  // A group reaches this peer through its relays, so the copies of two groups compete for no port.
+  // With an invite, the group's browsers reach this peer through their relays, so it listens on no
+  // port unless a flag asks for one. Peers for two groups can then run on one machine without a
+  // conflict over the default ports.
   const wantsPort = ['host', 'port', 'ws-port', 'announce'].some(flag => invocation.has(flag))
   if (hasInvite(invocation, terminal) && !wantsPort && !isOnLan) return []
   const host = hostAddress(invocation.text('host') ?? (isOnLan ? '0.0.0.0' : '127.0.0.1'))

@@ -70,8 +70,8 @@ export const statusCommand: Command = {
 }
 
 /**
- * True if the data folder is that of an app, which its label file says. A label that cannot be read
- * must not keep an operator from seeing the status.
+ * True if the data folder is that of an app, which alone has the *label* file `app.json`. A label
+ * that cannot be read must not keep an operator from seeing the status.
  */
 async function isApp(invocation: Invocation, terminal: Terminal): Promise<boolean> {
   if (isOverNetwork(invocation, terminal)) return false
@@ -125,8 +125,8 @@ async function withDiskWarning(
   if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
   // The *reserve* is the free space below which a storage refuses ordinary writes. A large storage
-  // also leaves space for a compaction, and so reports `isDiskLow` earlier. Its disk then counts as
-  // full at three times the reserve. Its disk then counts as full at three times the reserve.
+  // also leaves space for a compaction, so it refuses writes, and reports `isDiskLow`, earlier.
+  // With that flag, the disk counts as full below three times the reserve.
   const fullBelowBytes = diskReserveBytesDefault * (isDiskLow ? 3 : 1)
   if (freeBytes >= fullBelowBytes) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`

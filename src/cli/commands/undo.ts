@@ -108,8 +108,9 @@ export const undoCommand: Command = {
       const erased = new ErasedUsers(access, options)
       const running = restorePoint?.running ?? (await runningBackup(invocation, terminal))
       const variables = running?.filesVariables ?? terminal.environment
-      // The users' files live in `bucket` or `uploads`. The other three are where lost ones may be
-      // found.
+      // The users' files are now in `bucket` or, without one, in the folder `uploads`. A file that
+      // is lost may be found in the backup: in the folder of --saved-uploads, in an app's archive
+      // (`archived`), or in the continuous backup (`streamed`).
       const locations = {
         bucket: invocation.has('uploads')
           ? undefined
@@ -154,8 +155,9 @@ async function undo(invocation: Invocation, planning: Planning): Promise<void> {
 type Target = Omit<Wanted, 'clusterNames'> & Pick<Planning, 'key'> & { readonly text: string }
 
 /**
- * What the flags ask to bring back: one key, or a selection of lists with a range of ids. The log
- * of a shared document counts as part of its entry.
+ * What the flags ask to bring back: one key, or a selection of lists with a range of ids. A shared
+ * Yjs document has a *log*, which is a list of its edits. `documentOf` gives the document's key for
+ * an item of such a log, so that the log is selected together with its document.
  */
 function targetOf(invocation: Invocation, selection: Selection | undefined): Target {
   const [key, from, to] = ['key', 'from', 'to'].map(flag =>
@@ -190,8 +192,9 @@ function targetOf(invocation: Invocation, selection: Selection | undefined): Tar
 }
 
 /**
- * Throws if the backup has nothing of the target. A wrong name or the wrong server's backup must
- * not look like "all of it was added since".
+ * Throws if the backup has nothing of the target. An undo deletes what the backup lacks, as having
+ * been added since. So a mistyped name, or the backup of the wrong server, must not be taken for a
+ * backup in which the target was empty.
  */
 function mustHaveTarget(
   { records, wholeLists, teamsOfThatName, scope }: SavedData,

@@ -69,8 +69,10 @@ function jsonPrinter(terminal: Terminal): Printer {
 }
 
 /**
- * `isResumed` is true if the reader has seen the list before, so that a reset is reported even at the
- * start.
+ * Prints the pages of the feed as lines. A page with `reset` begins the whole list again, and one
+ * with `isCurrent` says that all changes so far have come. The first reset of a new watch is just
+ * its start, and needs no note. `isResumed` is true if the reader has seen the list before, so that
+ * even that reset is reported.
  */
 function linePrinter(terminal: Terminal, isResumed: boolean): Printer {
   let hasBegun = isResumed

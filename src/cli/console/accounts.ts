@@ -1,6 +1,7 @@
 /**
- * The console's access to the user accounts of `dynamesh/better-auth`. Their lists have password
- * hashes and tokens, so no table shows them, and a user can only be searched for.
+ * Lets the *console*, the web page of `dynamesh browse`, look up the user accounts of
+ * `dynamesh/better-auth`. The lists that store them have password hashes and tokens, so no table
+ * shows them, and a user can only be searched for.
  */
 import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
 import { accountsStore, findAccount, type Account } from '../access/accounts-store.ts'
@@ -8,7 +9,11 @@ import type { Store } from './store.ts'
 
 export const isOfAccounts = (list: string): boolean => list.startsWith(accountsPrefix)
 
-/** The user who has this address or id, in any set of accounts that these lists belong to. */
+/**
+ * Finds the user with this email address or id. A cluster can have several named sets of accounts,
+ * such as `main` and `development`. Their names are read from the names of their email indexes,
+ * which are among `lists`.
+ */
 export async function accountAmong(
   { access }: Store,
   lists: readonly string[],

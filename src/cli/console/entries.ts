@@ -69,8 +69,10 @@ export async function editEntry(
   const { values, isTyped, remark } = shown(format, read.siblings)
   if (!isTyped) throw new StoreError('ERR_CONFLICT', `${remark ?? ''} Nothing was written.`)
   const after = format.completed(submitted, before)
-  // Both values are validated first, because only values that fit the type can be merged. The
-  // schema judges only the result, since the entry may break it already.
+  // `rebased` applies the operator's change, from `before` to `after`, to the entry as it is now,
+  // which a user may have edited meanwhile. It can merge only values that fit the data type, so
+  // both are checked against that. The app's schema is applied only to the result, in `edit`,
+  // because the operator may be mending an entry that breaks the schema.
   for (const value of [before, after]) format.mustFitType(value)
   const value = rebased(shapeOf(format.type), { before, after, current: values[0] })
   return write(store, key, read, format.edit(read.siblings, value))

@@ -1,4 +1,4 @@
-/** Validates the fields of a request from the console's page. */
+/** Validates the fields of a request from the *console*, the web page of `dynamesh browse`. */
 import { fromBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 

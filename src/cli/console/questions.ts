@@ -1,9 +1,13 @@
 /**
- * The request and response types between the console's page and `dynamesh browse`. Each request is
- * a `POST` of JSON to `/browse/NAME`. The page imports these types, so this file imports nothing.
+ * The request and response types between the command `dynamesh browse` and the *console*, which is
+ * the web page that it serves to an operator. Each request is a `POST` of JSON to `/browse/NAME`.
+ * The page imports these types, so this file imports nothing.
  */
 
-/** A data type, as far as a form needs it. `blank` is the value of a new entry. */
+/**
+ * The data type of an entry, as far as a form needs it. A `record` here is an object with fixed
+ * fields. `blank` is the value of a new entry.
+ */
 export type Shape = { readonly blank: unknown } & (
   | { readonly kind: 'text' | 'number' | 'flag' | 'counter' | 'set' | 'json' }
   | { readonly kind: 'record'; readonly fields: readonly (readonly [string, Shape])[] }
@@ -51,7 +55,7 @@ export interface Named {
 
 export interface Row extends Named {
   readonly cells: readonly Cell[]
-  /** Why the cells do not tell all. */
+  /** A note for the operator, such as that the entry has conflicts, or breaks its schema. */
   readonly remark: string | undefined
 }
 

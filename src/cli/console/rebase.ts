@@ -1,6 +1,8 @@
 /**
- * A three-way merge: applies the changes of a form to an entry that users have changed since the
- * form was opened. The operator raises 3 likes to 5 while Ada adds one, and the entry has 6.
+ * A three-way merge for the *console*, the web page of `dynamesh browse`, in which an operator
+ * edits an entry in a form. It applies her changes to an entry that users have changed since the
+ * form was opened. The operator raises 3 likes to 5 while Ada adds one, and the entry ends up with
+ * 6. A `Shape` is the entry's data type, in which a `record` is an object with fixed fields.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isSameJson } from '../../store/crdt/dot-store.ts'

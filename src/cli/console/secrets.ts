@@ -1,4 +1,8 @@
-/** The lists and keys that the console never opens, because a reader could log in with what they have. */
+/**
+ * The lists and keys that the *console*, the web page of `dynamesh browse`, never opens, because a
+ * reader could log in as a user with their contents. Accounts have password hashes and tokens, and
+ * the input of a background job may have a secret link.
+ */
 import { reservedKeys } from '../../app/keys/reserved-keys.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isOfAccounts } from './accounts.ts'

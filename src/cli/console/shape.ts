@@ -1,7 +1,13 @@
 /**
- * Describes a data type, such as a record or a counter, as the `Shape` from which the console
- * builds a form. A type has no name, so its kind is inferred from its members (duck typing): a
- * record has `fallbackOf`, a map only `typeOf`, and a set or a counter has `needsDots`.
+ * Describes the CRDT type of an entry as a `Shape`, from which the *console*, the web page of
+ * `dynamesh browse`, builds a form. A `DataType` does not say which kind it is, so the kind is
+ * inferred from its members (duck typing):
+ *
+ * - A record, which is an object with fixed fields, has `fallbackOf`.
+ * - A map has `typeOf`, but no `fallbackOf`.
+ * - A type with `leafFits` combines several kinds, and is edited as JSON.
+ * - A set and a counter have `needsDots`.
+ * - Any other type is told by its blank value, which is what it reads from an empty state.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 import { emptyNode } from '../../store/crdt/dot-store.ts'

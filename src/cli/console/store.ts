@@ -1,4 +1,7 @@
-/** The data that the console shows: access to the cluster, and the app's model if one is named. */
+/**
+ * What the routes of the *console*, the web page of `dynamesh browse`, work with: access to the
+ * cluster, and the app's model if `--model` names one.
+ */
 import { isAddressList } from '../../dynamo/core/move-traces.ts'
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
@@ -14,7 +17,10 @@ export interface Store extends ClusterNames {
   readonly model: Model | undefined
 }
 
-/** `undefined` for a key that is no entry of the model's collections. */
+/**
+ * Returns what decodes and edits the key's value, or `undefined` for a key that is no entry of the
+ * model's collections.
+ */
 export function formatOf(store: Store, key: Uint8Array): EntryFormat | undefined {
   const name = entryNameOf(key)
   if (name === undefined) return undefined

@@ -51,8 +51,8 @@ function gridOf(
   decoded: readonly DecodedEntry[],
   columns: readonly string[]
 ): Pick<Table, 'columns' | 'rows'> {
-  // The id of an entry that belongs to one user ends in her name, where a narrow column cuts it
-  // off. So the author gets a column of its own.
+  // An entry that only its author may write has her name at the end of its id, where a narrow
+  // column cuts it off. So the author gets a column of her own.
   const hasAuthors = decoded.some(({ name }) => authorOf(name.id) !== undefined)
   const rows = decoded.map(({ name, value, remark }) => {
     const fields = new Map(kindOf(value) === 'an object' ? Object.entries(value as object) : [])

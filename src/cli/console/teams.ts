@@ -1,6 +1,8 @@
 /**
- * The console's routes for an app's teams and their members. They read the same lists as the app's
- * pages (`app/members/stored.ts`).
+ * The routes for an app's teams and their members in the *console*, the web page of
+ * `dynamesh browse`. They read the same lists as the app's pages (`app/members/stored.ts`). Each
+ * team has a list with an item for each member, and an item `aboutId` with the team's name. Each
+ * user has a list of her teams. The value of such an item is called a *row* here.
  */
 import { isTeamId, userGroup } from '../../app/model/ids.ts'
 import {
@@ -80,7 +82,9 @@ async function rowsOf(
   return rows
 }
 
-/** Of two values of a row, the higher version counts. */
+/**
+ * Decodes a row. Each has a version number, and of concurrent values the highest version counts.
+ */
 function rowOf(siblings: Siblings): Row | undefined {
   const rows = readableIn(siblings).map(({ value }) => Object(value) as Row)
   return rows.sort((a, b) => b.version - a.version)[0]

@@ -1,6 +1,6 @@
 /**
- * Decodes a key's concurrent values (*siblings*) for the console: by the model where possible, and
- * otherwise untyped.
+ * Decodes a key's concurrent values (*siblings*) for the *console*, the web page of
+ * `dynamesh browse`: by the model where possible, and otherwise untyped.
  */
 import { counted } from '../../dynamo/core/text/counted.ts'
 import type { Conflict } from '../../store/api/conflicts.ts'

@@ -56,8 +56,8 @@ interface Slot {
   /** The network whose limit this connection counts against. */
   host: string
   /**
-   * The client's network, as a header that is not trusted names it. It only decides the order among
-   * the connections of one `host`.
+   * The network of the client behind `host`, from the part of `X-Forwarded-For` that nobody vouches
+   * for. It only decides the order among the connections of one `host`.
    */
   client: string
   /** Its remote address and port. */

@@ -4,6 +4,11 @@
  *
  * Peers meet under a *topic*, which derives from the cluster's secret (`credentials.ts`). A
  * *successor* is a spare socket that has replaced a stalled one (`spare-socket.ts`).
+ *
+ * A browser does not say why a WebSocket has failed. The reason is found by an HTTP request to the
+ * relay's *health route*, `/health`. Usually one socket registers for all topics. If a relay wants
+ * a socket for each topic, this client keeps the first topic, and starts a further client for each
+ * other one.
  */
 import { backoffMs, type Backoff } from '../../../dynamo/core/backoff.ts'
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
@@ -20,10 +25,14 @@ import { RelaySocket, type RelaySocketOptions } from './relay-socket.ts'
 
 export interface RelayClientOptions extends RelaySocketOptions {
   readonly logger: Logger | undefined
-  /** See `TransportSet.delaysWebSockets`. */
+  /** True in a browser, such as Firefox, that delays each WebSocket after a failed one. */
   readonly delaysWebSockets: boolean
+  /** Returns a random number from 0 to 1, for the jitter of the backoff. */
   fraction(): number
-  /** Called when the socket has died unnoticed, and a new one works. */
+  /**
+   * Called when the socket has been silent since `stalledMs` while a new one works, which means
+   * that the device has changed networks.
+   */
   pathChanged(stalledMs: number): void
   /** Why this platform may not open a WebSocket to an address. */
   barrier(address: string): Obstacle | undefined
@@ -36,9 +45,11 @@ const steadyMs = 10_000
 /** A restart of the relay takes fewer attempts than this, and is worth no warning. */
 const quietFailuresMax = 5
 /**
- * Firefox delays each WebSocket that follows a failed one. There, a relay that is away is polled by
- * its health route instead. Not every page can read that route, so a WebSocket is still tried now
- * and then, with this backoff. Firefox forgets its failures within the longest of these pauses.
+ * Firefox delays each WebSocket that follows a failed one, by up to a minute. Retrying with
+ * WebSockets would thus make the reconnect late once the relay is back. So in Firefox, a relay that
+ * is away is polled by its health route instead. Not every page may read that route, so a WebSocket
+ * is still tried now and then, with this backoff. Its longest pause is long enough for Firefox to
+ * forget the failures.
  */
 const firefoxSocketBackoff: Backoff = { firstMs: 400, longestMs: 90_000 }
 
@@ -166,7 +177,10 @@ export class RelayClient {
     return obstacle
   }
 
-  /** Resolves when the connection has ended, as {@link RelaySocket.ended} does. */
+  /**
+   * Opens a socket, and resolves with why the connection has ended, or with `undefined` if the
+   * relay has never spoken on it.
+   */
   async #connect(stopped: AbortSignal): Promise<Obstacle | undefined> {
     const { clock } = this.#options
     const startMs = clock.monotonicMs()

@@ -1,10 +1,17 @@
 /**
- * One WebSocket to a relay, from its registration to its end. It carries a *circuit* to each peer
- * (`circuit.ts`), and registers under *topics* (`credentials.ts`). When it stalls, it opens a
- * *spare* socket, which may replace it (`spare-socket.ts`).
+ * One WebSocket to a `dynamesh relay`, from its registration to its end. `relay-client.ts` opens
+ * it, and opens the next when it has ended. The peer registers under *topics*, which derive from
+ * the cluster's secret, and the relay announces the other peers of those topics. The socket carries
+ * a *circuit*, which is a byte stream, to each of them. Text messages are for control, and binary
+ * ones are *chunks* of circuits. A `FairQueue` shares the socket among the circuits.
  *
  * It is `opening` until the relay sends its challenge, `registering` until the relay accepts the
  * signed answer, and then `registered` until it is `closed`.
+ *
+ * A phone that leaves its Wi-Fi gets no event for its dead socket, so two timers watch for silence.
+ * The `Heartbeat` closes the socket after many seconds. The `StallWatch` notices an overdue pong
+ * within a second or two, and then opens a *spare* socket. If the spare reaches the relay while
+ * this socket stays silent, this one closes, and the spare is its `successor`.
  */
 import type { AbstractMultiaddrConnectionInit } from '@libp2p/utils'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -46,9 +53,9 @@ export interface RelaySocketOptions {
   moved(peer: PeerId): void
   /** Called when another process has registered with this peer's identity. */
   duplicated(): void
-  /** See `TransportSet.needsProbes`. */
+  /** False while probing a silent socket is not worth the battery, as in a hidden page. */
   needsProbes(): boolean
-  /** The socket does not answer, so a spare is opened. */
+  /** Called when the socket does not answer, and a spare has been opened. */
   pathStalled(): void
 }
 
@@ -67,9 +74,9 @@ const notARelay: Obstacle = {
  */
 const pongTimeout = { waitMs: 1000, bytesPerMs: 8 } as const
 /**
- * A member that only listens cannot tell a quiet group from a dead path. So it pings after this
- * much silence. An edit should arrive within five seconds, which leaves three to replace the socket
- * and to fetch it.
+ * A member that sends nothing waits for no answer, so it cannot tell a quiet group from a dead
+ * socket. So it pings after this much silence. Another member's edit should arrive within five
+ * seconds, which leaves three to replace the socket and to fetch the edit.
  */
 const probeAfterMs = 2000
 /**
@@ -100,7 +107,11 @@ export class RelaySocket {
   #spare: SpareSocket | undefined
   #cancelSpareTimeout: (() => void) | undefined
   #cancelProbe: (() => void) | undefined
-  /** The size of the last chunk that has arrived, if another is to follow. */
+  /**
+   * The size of the last chunk that has arrived, if the sender has cut it from more bytes, and
+   * otherwise 0. Another chunk of about that size is then on its way, and a pong has to wait behind
+   * it.
+   */
   #nextChunkBytes = 0
   /** The circuits that this end opens are numbered 1, 3, 5 and so on. */
   #lastCircuit = -1
@@ -181,8 +192,9 @@ export class RelaySocket {
     this.#closeSpare()
     if (typeof data === 'string') this.#handle(parseMessage(data))
     else this.#readChunk(data)
-    // While the send window waits for a pong, nothing more may be sent. No send would then start
-    // the stall watch, so it is started here.
+    // The queue's congestion window is waiting for a pong, and may send nothing until that comes.
+    // Usually a send starts the stall watch. Without a send, a lost pong would go unnoticed, so the
+    // watch is started here.
     if (!this.#queue.window.isIdle) this.#stallWatch?.expectAnswer()
   }
 
@@ -206,7 +218,7 @@ export class RelaySocket {
         // reads the old socket any more, so if this message is read at all, a second process runs
         // with the same key.
         if (message.message === replacedMessage) this.#options.duplicated()
-        // The sentence ends up in terminals, where control characters would act.
+        // The relay's message may be printed in a terminal, so control characters are replaced.
         return this.close(refusal(message.message.replace(/[^ -~]/g, '?')))
       case 'arrived':
         return this.#arrived(message)

@@ -2,9 +2,10 @@
  * The peer's side of `dynamesh relay`. It tracks which peers are at the relays, and is a libp2p
  * transport to them.
  *
- * Such a relay is no libp2p peer, so it can open no protocol here. The addresses that lead through
- * it are not published in member records. Each peer derives them from the arrivals that the relay
- * announces, so they are never stale, and a member who is away is not dialled.
+ * Such a relay is no libp2p peer, so it cannot open a libp2p protocol at this peer. The addresses
+ * that lead through it are not published in member records. Each peer derives them from the
+ * arrivals that the relay announces, so they are never stale, and a member who is away is not
+ * dialled.
  *
  * Each relay has a `RelayClient`, which keeps a WebSocket to it. A *circuit* is a byte stream to
  * one peer through that socket, which libp2p upgrades to an encrypted connection.
@@ -38,7 +39,8 @@ interface Components {
 
 /**
  * How long a direct connection may take to answer a ping before the relays are tested. It is short,
- * because a false alarm costs only one ping at each relay.
+ * because a false alarm costs only one ping at each relay. While the connection stays silent, the
+ * test is repeated after `again`.
  */
 const directPongMs = { first: 500, again: 5000 } as const
 
@@ -88,8 +90,8 @@ export class RelayRendezvous implements Rendezvous {
   }
 
   /**
-   * Watches a direct connection. If it stalls, the network may have changed, so the relays are
-   * tested.
+   * Makes the watch for a direct connection to a peer. If that connection stalls, either the peer
+   * is gone, or this device has changed networks. Testing the sockets to the relays tells which.
    */
   watchDirect(ping: () => void): StallWatch {
     const stalled = (): void => {

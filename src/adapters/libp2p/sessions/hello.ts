@@ -1,9 +1,12 @@
 /**
- * Encodes and strictly decodes the bodies of control frames (see `frame.ts`).
+ * Encodes and strictly decodes the bodies of three control frames of a connection (`../frame.ts`):
+ * the hello, the refusal, and the *credit* by which a receiver acknowledges bytes. The bodies are
+ * protobuf fields.
  *
- * A hello carries the store's greeting and identifies the sender's *run*: its start time and 8
- * random bytes. Two runs with one peer id mean either a restart, where the newer run wins, or a
- * copied identity, which must be reported.
+ * A hello carries the store's *greeting*, by which the other end decides whether to admit the
+ * sender. It also identifies the sender's run, by its start time and 8 random bytes, the `session`.
+ * Two runs with one peer id mean either a restart, where the newer run wins, or a copied identity,
+ * which must be reported.
  */
 import { Reader, type Writer } from '../../../dynamo/core/bytes/codec.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

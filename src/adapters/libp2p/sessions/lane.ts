@@ -1,23 +1,28 @@
 /**
  * A *lane* is one long-lived stream to one peer, with write batching and credit-based flow control.
+ * A connection (`session.ts`) has two: one for requests, and one for bulk transfers. The stream
+ * carries *frames*. Some hold the store's messages, and the others are *control frames*, such as
+ * pings and credit.
  *
  * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when
  * it is large. A stream per message costs 57 times as much, and a write per message 7 times.
  *
- * Credit bounds memory on both sides: unacknowledged messages stay below a window
- * (`send-window.ts`). Further messages wait here, up to a limit; past the limit `send` answers
- * false. Frames are never cut at the window (a whole batch may exceed it), and control frames are
- * exempt, so the two directions cannot deadlock. Streams over WebRTC have no backpressure of their
- * own: this is all there is.
+ * *Credit* is the receiver's acknowledgement of the bytes that it has consumed. It bounds memory on
+ * both sides, because the unacknowledged bytes stay below a *window* (`send-window.ts`). Further
+ * messages wait here, up to a limit; past the limit `send` answers false. A batch is written whole,
+ * even if it overshoots the window. Control frames do not count against the window. If they did,
+ * two ends with full windows could not send each other the credit that both wait for. Streams over
+ * WebRTC have no backpressure of their own, so there credit is the only limit.
  *
  * A large message travels in *parts*, so small messages, credit and heartbeats can overtake it.
  *
  * So outgoing bytes wait in three places: the open batch, the queue of full batches, and the queue
  * of parts. `flush` empties them as far as the window allows, and `#receive` handles what arrives.
  *
- * Between two members a lane may be *paced*: it then has a congestion window (`paced-window.ts`),
- * which may be a single packet. So a paced lane does cut its batches, into *slices*, and each
- * packet is credited.
+ * Between two members, either of which may be a phone on a slow link, a lane may be *paced*. It
+ * then has a congestion window (`paced-window.ts`), which may be as small as one packet of 1 KiB. A
+ * whole batch would overshoot that by far, so a paced lane cuts its batches into *slices*, and the
+ * receiver credits each packet.
  */
 import { pooledCopy } from '../../../dynamo/core/bytes/pooled-bytes.ts'
 import { Reader, Writer } from '../../../dynamo/core/bytes/codec.ts'
@@ -39,8 +44,8 @@ const controlBytes = 64
 /** A message with a longer frame travels in parts. */
 const wholeFrameBytesMax = 32 * 1024
 /**
- * A part has a quarter of the window, so it is small on a slow link. The largest still fits into
- * one message of Noise.
+ * A part is a quarter of the window, so it is small on a slow link, but has at most this size. That
+ * still fits into one message of Noise, the encryption below.
  */
 const partBytesMax = 63 * 1024
 /** One write of a paced lane fits into one message of a data channel. */
@@ -173,7 +178,7 @@ export class Lane {
       areLargePartsNext: false,
       startMs: this.#options.nowMs()
     }
-    // The window must know the round trip before its own packets lengthen it.
+    // This ping measures the round trip before the lane's own packets queue up and lengthen it.
     this.control(FrameKind.ping)
   }
 
@@ -251,7 +256,7 @@ export class Lane {
     if (this.#pacing !== undefined) return this.#flushPaced(this.#pacing)
     while (this.#queuedBatches.length > 0 && this.#mayWrite()) {
       this.#writeFirstOf(this.#queuedBatches)
-      // Small messages go first, and do not keep large ones waiting for ever.
+      // One part follows each batch, so that a stream of small messages cannot starve a large one.
       if (this.#mayWrite()) this.#writeFirstOf(this.#queuedParts)
     }
     if (this.#mayWriteOpenBatch() && this.#openBatch.length > 0) this.#writeOpenBatch()

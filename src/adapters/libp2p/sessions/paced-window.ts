@@ -11,8 +11,9 @@
  * That keeps the queue short at the link that the lanes share, whether it is this end's uplink or
  * the other's downlink, and a slow peer holds up no other.
  *
- * A *credit* is the receiver's acknowledgement of bytes. Lanes whose window is down to one packet
- * take *turns* at the uplink (`uplink.ts`).
+ * A *credit* is the receiver's acknowledgement of bytes. All paced lanes of a peer share one
+ * `Uplink`. Even one packet from each of many lanes can overflow a slow link, so a lane whose
+ * window is down to one packet must get one of a few *turns* from the `Uplink` before it writes.
  */
 import { packetBytes, windowBytesMin, type LaneWindow } from './send-window.ts'
 import type { Uplink } from './uplink.ts'
@@ -38,7 +39,7 @@ interface Write {
   readonly endBytes: number
   /** The total of acknowledged bytes at the time of this write. */
   readonly acknowledgedBytes: number
-  /** See {@link Uplink.isAlone}. */
+  /** True if no other lane had packets in flight, so that this write has queued behind none. */
   readonly isAlone: boolean
 }
 
@@ -58,7 +59,9 @@ export class PacedWindow implements LaneWindow {
   #writtenBytes = 0
   #acknowledgedBytes = 0
   #roundTripMs = Number.POSITIVE_INFINITY
+  /** When messages last waited because the window was full. */
   #blockedMs = Number.NEGATIVE_INFINITY
+  /** When the window was last adjusted by a measurement. */
   #measuredMs = Number.NEGATIVE_INFINITY
 
   constructor(uplink: Uplink, bytesMax: number, wake: () => void) {
@@ -91,6 +94,7 @@ export class PacedWindow implements LaneWindow {
   grant(waitingBytes: number): number {
     if (waitingBytes < packetBytes / 2) return waitingBytes
     const uplink = this.#uplink
+    // Without a recent measurement, the lane gets an equal share of the initial window.
     if (uplink.clock.monotonicMs() - this.#measuredMs > restartMs)
       this.#windowBytes =
         Math.floor(firstWindowPackets / Math.max(uplink.busyLanes(), 1)) * packetBytes
@@ -142,7 +146,8 @@ export class PacedWindow implements LaneWindow {
    */
   #resize(nowMs: number, bytes: number, write: Write): void {
     const tookMs = Math.max(nowMs - write.atMs, 1)
-    // The estimate of the round trip may grow only by a write that had the uplink to itself.
+    // A write that took longer than the estimate may have waited behind other lanes. So the
+    // estimate of the round trip may grow only by a write that had the uplink to itself.
     const roundTripMsMax = Math.max(this.#roundTripMs, write.isAlone ? grownRoundTripMsMax : 0)
     this.#roundTripMs = Math.min(tookMs, roundTripMsMax)
     // A write that did not fill the window says nothing about the link's capacity.

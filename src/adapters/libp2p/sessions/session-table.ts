@@ -72,8 +72,9 @@ export class SessionTable {
    * Sends a message on the best session that has this lane. Returns false if it was not queued.
    * That session is not always `current`, in two cases:
    *
-   * - A new session gets its bulk lane a round trip late. Meanwhile, a transfer goes on over the
-   *   session that it replaces.
+   * - A session has two *lanes*, which are its streams for requests and for bulk transfers. A new
+   *   session gets its bulk lane a round trip late. Meanwhile, a transfer goes on over the session
+   *   that it replaces.
    * - A session that is *doubted*, because it may be dead, is used only if there is no other. Say
    *   that Ben has changed his network, and dials Ada through a relay. She answers him there,
    *   although their direct connection has yet to time out.
@@ -86,7 +87,10 @@ export class SessionTable {
     return session?.send(lane, encode) ?? false
   }
 
-  /** A slow transfer on a circuit through that relay has made progress. */
+  /**
+   * Tells the peer's sessions that go through this relay that a slow transfer there has made
+   * progress, so that they do not time out behind it.
+   */
   moved(peer: PeerId, relay: PeerId): void {
     for (const session of this.#open.get(peer) ?? [])
       if (session.info.relayed && session.info.address.includes(relay)) session.moved()
@@ -148,9 +152,10 @@ export class SessionTable {
   }
 
   /**
-   * Ends a peer's stalled sessions when it dials through a relay. That dial means that it has given
-   * them up, as after a change of network. What was sent on them is lost. Ending them reports a
-   * disconnect, upon which those messages are sent again at once, and not only after a timeout.
+   * Ends the sessions on which a ping is overdue, when their peer dials through a relay. Say that
+   * Ben leaves his Wi-Fi, and dials Ada through a relay, because he has given up their direct
+   * connection. What Ada has sent on that connection is lost. Ending it reports a disconnect to her
+   * store, which then sends those messages again at once, and not only after a timeout.
    */
   #dropStalled(peer: PeerId): void {
     for (const session of this.#open.get(peer) ?? [])

@@ -1,6 +1,7 @@
 /**
  * One libp2p connection between two peers: the mutual hello, then its *lanes*, which are one stream
- * for requests and one for bulk transfers.
+ * for requests and one for bulk transfers. `../network.ts` makes a session for each connection that
+ * opens.
  *
  * The dialler opens all streams, so the two ends can never both open one. The dialler says hello
  * first; the other end checks it, and only then says hello itself: an unauthenticated peer learns
@@ -11,6 +12,10 @@
  * The states are `greeting`, `open` and `closed`. Three timers watch an open session: the heartbeat
  * ends it when the other end stays silent, the stall watch notices an overdue answer much sooner,
  * and the transfer watch reports that a slow transfer still makes progress.
+ *
+ * Only a connection that is not relayed may have a stall watch, and is then called *watched*. If
+ * both ends offer it during the hello exchange, the lanes are *paced*: they get a congestion window
+ * that suits slow links (`paced-window.ts`).
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -74,13 +79,19 @@ export interface SessionConnection {
 
 /** What a session tells its owner. */
 export interface SessionEvents {
-  /** This end's hello. See `NetworkHandlers.hello`. */
+  /**
+   * Returns this end's hello. `admitted` is the other peer if this end has already accepted its
+   * hello, and `undefined` if this end speaks first.
+   */
   hello(admitted: PeerId | undefined): Hello
   /** Validates the other end's hello; called once. */
   validateHello(session: Session, hello: Hello): Admission
   opened(session: Session): void
   frame(session: Session, lane: LaneName, frame: Uint8Array): void
-  /** See `NetworkHandlers.partMoved`. */
+  /**
+   * A slow transfer to or from the other end has made progress. Requests that wait behind it should
+   * not time out.
+   */
   partMoved(session: Session): void
   /** One end refused the other. Called at most once, before `closed`. */
   refused(session: Session, refusal: Refusal): void
@@ -132,13 +143,17 @@ export class Session {
   readonly #options: SessionOptions
   #cancelTimeout: () => void
   readonly #lanes: Partial<Record<LaneName, Lane>> = {}
-  /** Bulk stream that came before this end had seen the admission. */
+  /**
+   * A bulk stream that has arrived before the other end's admit. It is used once the session opens.
+   */
   #earlyBulk: LaneStream | undefined
   readonly #settle: Settle
   #state: State = 'greeting'
   #remote: Hello | undefined
+  /** True once the other end has admitted this one. */
   #isAdmitted = false
   #saidHello = false
+  /** True if the other end has offered to pace the lanes. */
   #isPacingOffered = false
   /** Runs while the session is open. */
   #heartbeat: Heartbeat | undefined
@@ -284,8 +299,9 @@ export class Session {
     this.#transferWatch?.stop()
     this.#cancelTimeout()
     const reason = error ?? new StoreError('ERR_CLOSED', 'The connection was closed.')
-    // When both ends refuse, the other may close first. The dialler must still hear of the refusal,
-    // and not of a lost connection.
+    // If this end has refused the other, `ready` rejects with that refusal, even if the other end
+    // has closed the connection first. The dialler would otherwise take it for a lost connection,
+    // and retry too soon.
     this.#settle.reject(this.#ownRefusal ?? reason)
     for (const lane of Object.values(this.#lanes)) lane.abort(undefined)
     this.#connection.abort(reason)

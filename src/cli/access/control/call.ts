@@ -1,9 +1,10 @@
 /**
  * The transport of the *control socket*, by which a command reaches a peer that runs on this
- * machine. Each call is one HTTP request. If a write is interrupted, the command asks the peer to
- * cancel it and briefly waits for the answer, which says whether the write happened. An interrupted
- * read just closes the connection. If the peer hangs, an interruption, or an idle timeout, ends the
- * wait.
+ * machine. Each call is one HTTP request. Its body is a *frame*: a `head` of JSON fields, followed
+ * by the bytes of a value. The answer is read whole (`call`), line by line (`callLines`) or as a
+ * stream (`download`). If a write is interrupted, the command asks the peer to cancel it and
+ * briefly waits for the answer, which says whether the write happened. An interrupted read just
+ * closes the connection. If the peer hangs, an interruption, or an idle timeout, ends the wait.
  */
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'

@@ -1,7 +1,8 @@
 /**
  * A command's client for the *control socket*, by which it reaches a peer that runs on this
- * machine. Each method names its row in the table `calls`, which encodes the request and decodes
- * the answer, and the signal that ends its wait. `call.ts` is the transport.
+ * machine. The table `calls`, which the peer's side shares, has one row for each kind of call, with
+ * the functions that encode its request and decode its answer. Each method here calls `ask` with
+ * the name of its row, and with the signal that aborts its wait. `call.ts` is the transport.
  */
 import { calls, type Call, type CallName } from '../../../platforms/nodejs/control/calls.ts'
 import { findEndpoint } from '../../../platforms/nodejs/control/endpoint.ts'
@@ -16,7 +17,10 @@ type ResultOf<Name extends CallName> = ReturnType<(typeof calls)[Name]['receive'
 const rows: { readonly [Name in CallName]: Call<ArgumentsOf<Name>, ResultOf<Name>> } = calls
 const noBytes = new Uint8Array()
 
-/** See {@link ControlSocket.silenceMs}. */
+/**
+ * `silenceMs` is how long the peer may stay silent, beyond a request's timeout, until it counts as
+ * hung.
+ */
 export interface ControlClientOptions {
   /** Ends every wait for an answer. */
   readonly signal?: AbortSignal

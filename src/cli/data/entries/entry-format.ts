@@ -3,6 +3,10 @@
  * the bytes is that of a collection, so an edit merges with a user's like any other. *Siblings* are
  * an entry's concurrent values, and an *actor* is a writer's id inside a CRDT value. A *loser* is a
  * value of a field that has lost to a concurrent edit, and that the entry keeps as a conflict.
+ *
+ * `put`, `import`, `undo` and the console of `browse` use it. A collection either has a CRDT data
+ * type, which may be a *record* with fixed fields, or a *codec*, which turns a whole value into
+ * bytes. A `Format` is the collection's own code that reads, merges and writes those bytes.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { PeerStatus } from '../../../store/api/status.ts'
@@ -50,10 +54,11 @@ const random = {
   }
 }
 /**
- * All commands count as one device. Each edit here is made by a new actor, which an entry with a
- * counter, a set or a map must list. Only the device that has begun an actor may later fold it into
- * one summary of its old actors (`store/crdt/retirement.ts`). If each command were a device of its
- * own, nobody could do that, and an entry would grow with each command that edits it.
+ * The device in whose name all commands write. Each edit here is made by a new actor, and an entry
+ * with a counter, a set or a map stores a list of its actors. To keep that list short, a device
+ * folds its old actors into one summary, but it may do so only with its own
+ * (`store/crdt/retirement.ts`). If each command were a device of its own, nobody could fold their
+ * actors, and an entry would grow with each command that edits it.
  */
 const device = { peerId: 'command line', hasRefused: false }
 
@@ -159,6 +164,9 @@ export class EntryFormat {
     const missing = losers.length === 0 ? [] : missingIn(siblings)
     if (missing.length === 0) return undefined
     if (type === undefined) throw fitsNoField(missing)
+    // No edit of the value can add a conflict, so the format's `write` is replaced by one that adds
+    // the losers to the CRDT's state directly. `#wrapped` decrypts before it, and encrypts after
+    // it.
     const write: Format<unknown>['write'] = (decrypted, _value, writer) => {
       const store = this.#plainFormat.store?.(decrypted) as DotStore
       return encodeStore(withLosers(type, store, missing, writer, random))
@@ -246,7 +254,8 @@ function requestName(name: EntryName, siblings: Siblings, value: unknown): strin
  */
 function completed(type: DataType<unknown> | undefined, input: unknown, before: unknown): unknown {
   if (type === undefined) return input
-  // Without a model, a counter, set or map that holds nothing is shown as null.
+  // A command that runs without a model prints an empty counter, set or map as null. So null as the
+  // input for such a type stands for its empty value.
   if (input === null && type.needsDots) return type.read(emptyNode)
   if (type.typeOf === undefined || kindOf(input) !== 'an object') return input
   const isRecord = type.fallbackOf !== undefined

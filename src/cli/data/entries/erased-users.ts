@@ -1,7 +1,11 @@
 /**
- * Recognises the data of erased users, for `dynamesh undo` and `import`. Each such user has a
- * *lockout* record, which says what was erased. An older backup or export still has that data, and
- * must not bring it back.
+ * Recognises the data of erased users, for `dynamesh undo` and `import`. An older backup or export
+ * still has that data, and must not bring it back.
+ *
+ * `dynamesh erase` leaves a *lockout* for each user, which is a key whose value says what was
+ * erased. Its `private` lists her private collections that were erased. Its `entries` is true if
+ * her *own entries* were erased too, which are those in shared collections whose ids name her as
+ * their author.
  */
 import { nameOf, userOf } from '../../../files/reference.ts'
 import { authorOf } from '../../../app/model/ids.ts'

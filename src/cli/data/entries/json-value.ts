@@ -13,7 +13,7 @@ export function parseJson(text: string): Parsed {
   try {
     if (!oddNumber.test(text)) return { value: JSON.parse(text) as unknown }
   } catch {
-    // The scanner says why, and where.
+    // `faultsIn` below finds the mistake again, and says what and where it is.
   }
   for (const fault of faultsIn(text)) return { why: whyOf(fault, text), offset: fault.offset }
   return { value: JSON.parse(text, (_, part: unknown) => (part === 0 ? 0 : part)) as unknown }

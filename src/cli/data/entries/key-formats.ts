@@ -36,6 +36,7 @@ export class KeyFormats {
 
   /** `undefined` for a key that the model does not declare. */
   of(key: Uint8Array): EntryFormat | undefined {
+    // The edits of a shared Yjs document are stored as items of a list, but are no entries.
     const isInDocumentLog = documentOf(key) !== undefined
     const name = isInDocumentLog ? undefined : entryNameOf(key)
     if (name === undefined) return undefined

@@ -39,7 +39,8 @@ const sampledItemsMax = 8
 export function appKindOf(value: Uint8Array): AppKind | undefined {
   const kind = readableValues([value])[0]?.kind
   if (kind === 'entry' || kind === 'encrypted') return kind
-  // A document's manifest lists at least one edition, which is an incarnation of that document.
+  // The value under a Yjs document's key is its *manifest*, which lists the document's editions. So
+  // bytes count as a manifest if they parse as a list of at least one edition.
   const editions = listIn(value)?.counted ?? []
   return editions.length > 0 ? 'document' : undefined
 }

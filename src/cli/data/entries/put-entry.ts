@@ -49,8 +49,9 @@ export async function putEntry(request: PutRequest, model: Model): Promise<boole
   if (rawOnlyFlag !== undefined)
     throw usageError(`An edit is made to the entry as it is now, so --${rawOnlyFlag} needs --raw.`)
   const fields = jsonIn(value)
-  // This catches a team's id whose colon is not escaped. The check is best effort, because it reads
-  // the teams, which this client may be forbidden to do.
+  // In the name of a list, a colon within a team's id must have a backslash before it, which the
+  // JSON of a key doubles. Without that, the entry would go to a list that the app never reads. The
+  // check is best effort, because it reads the teams, which this client may be forbidden to do.
   const advice = await adviceFor(access, list).catch(() => undefined)
   if (advice !== undefined) throw usageError(`${advice} A key has two. Nothing was written.`)
   const format = new EntryFormat(options, await access.status(), name)

@@ -72,7 +72,10 @@ export function selectionOf(
   }
 }
 
-/** As with a grant, `board:4` covers `board:4:7` and `board:4/notes`, and not `board:42`. */
+/**
+ * True if `list` is the scope itself or lies below it. As in the grants of a ticket, `board:4`
+ * covers `board:4:7` and `board:4/notes`, and not `board:42`.
+ */
 const isUnder = (scope: string, list: string): boolean =>
   list.startsWith(scope) && /^([:/]|$)/.test(list.slice(scope.length, scope.length + 1))
 
@@ -90,8 +93,9 @@ function inScope(scope: string, collections: readonly string[] | 'all'): Selecti
 
 function ofTeam(team: string, collection: string | undefined, model: Model | undefined): Selection {
   // The team 42 and the user 42 have scopes of the same name, so the model must say which
-  // collections are the teams'. An id that a page has made looks like no user's name, and needs no
-  // model.
+  // collections are the teams'. That is so only for an id that somebody has chosen (`isChosenId`).
+  // An id that a page has generated looks like no user's name, so all scopes of that name are the
+  // team's, and no model is needed.
   const allOfTeam = (): readonly string[] | 'all' =>
     model?.teamCollections ?? (isChosenId(team) ? failWithoutRules('team') : 'all')
   const collections = collection === undefined ? allOfTeam() : [collection]

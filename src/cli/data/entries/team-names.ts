@@ -1,6 +1,9 @@
 /**
  * Catches two mistakes in `--team` and `--list`: a team's name in place of its id, and an id whose
  * colon is not escaped. Either would address a list that the app never reads.
+ *
+ * A colon separates the parts of a list's name, and a team's id may contain one. The expenses of
+ * the team `7mah0:r4wn` are in the list `expenses:7mah0\:r4wn`.
  */
 import { isTeamId, listOf } from '../../../app/model/ids.ts'
 import { aboutId, teamListName } from '../../../app/members/stored.ts'

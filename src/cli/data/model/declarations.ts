@@ -43,8 +43,9 @@ export function listedIn(exports: object): readonly Declaration[] {
 }
 
 /**
- * The result of `defineTeams`, under any name. It is a plain object without a mark, so each export
- * with one of its sections is checked, and one with roles comes first.
+ * Finds the result of `defineTeams` among the exports, whatever its name. Nothing marks that plain
+ * object, so each export that has one of its sections is tried as rules. An export with `roles` is
+ * preferred.
  */
 export function rulesIn(exports: object): CheckedRules | undefined {
   for (const section of ['roles', 'private', 'public'])

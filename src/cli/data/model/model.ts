@@ -21,8 +21,8 @@ export class Model {
   readonly #declarations: readonly Declaration[]
 
   constructor(file: string, declarations: readonly Declaration[], rules?: CheckedRules) {
-    // The histories are left out, so that `dynamesh undo` does not erase the record of the mistake
-    // that it undoes.
+    // A *history* is a collection that records who has changed what. Histories are left out, so
+    // that `dynamesh undo` does not erase the record of the mistake that it undoes.
     this.teamCollections = rules && [...rules.teamCollections].filter(name => !isHistory(name))
     this.privateCollections = rules && [...rules.private.keys()].filter(name => !isHistory(name))
     this.#definition = rules?.model

@@ -27,8 +27,9 @@ export function keyArgument(invocation: Invocation): Uint8Array {
  */
 export function listArgument(invocation: Invocation): Uint8Array {
   const typed = typedKey(invocation.argument('LIST') ?? '', 'LIST', true)
-  // The prefix of a list is no whole key, so a zero byte is appended as its item, and the result is
-  // split. A longer item means that the user has typed one too.
+  // `["list",""]` gives the list's key prefix, which `partsOf` cannot split, because it has no
+  // item. So a zero byte is appended as an item. If the item then has more than that byte, the user
+  // has typed an item too. A plain name does not split at all, and is the list itself.
   const [list = typed, item] = partsOf(concatBytes(typed, Uint8Array.of(0))) ?? []
   if (item !== undefined && item.length > 1)
     throw usageError('LIST is the name of a list, without an item. `dynamesh get` reads one item.')

@@ -1,6 +1,8 @@
 /**
- * Runs `dynamesh/inspect` in each server (*edge*) of the demo. The page can then label the entries
- * of vector clocks with that server's name, and show its pending hinted handoffs.
+ * Runs `dynamesh/inspect` in each server (*edge*) of the demo. The page shows vector clocks, whose
+ * entries are opaque ids. The inspector tells the page which of those ids are this server's, so
+ * that it can show the server's name instead, and also reports the server's pending hinted
+ * handoffs. The ids are saved in a file, because clocks still have those of earlier runs.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Peer } from '../../../store/api/peer.ts'

@@ -203,8 +203,8 @@ export class EdgeProcess {
 
   async #announceRestart(): Promise<void> {
     const runs = `${this.plan.name} runs again, as process ${this.pid ?? '-'}`
-    // Whatever fails from here on, the peer itself runs: a second process on its data must not
-    // start.
+    // A failure of `ready` is only reported. The peer runs all the same, and treating the failure
+    // as a death would start a second process on its data.
     await this.#environment.ready(this.plan).then(
       () => this.#environment.note(runs),
       (error: unknown) =>
@@ -225,8 +225,9 @@ function programFile(): string {
 }
 
 /**
- * Waits for as long as the process lives. No deadline could tell a busy machine from a process that
- * hangs, so the user is told, and decides.
+ * Waits for the child's first message, which says that it is ready or why it has failed. There is
+ * no deadline, because none could tell a busy machine from a process that hangs. The user is
+ * reminded from time to time, and decides.
  */
 async function firstMessage(
   child: ChildProcess,

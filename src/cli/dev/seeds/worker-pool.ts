@@ -5,8 +5,9 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Job, JobResult } from './jobs.ts'
 
 /**
- * The watches of a simulated peer that crashes never end. Node.js keeps their signals, and with
- * them some megabytes for each run, so a thread is replaced after this many runs.
+ * A thread is replaced after this many runs, because each run leaks some megabytes. The live
+ * queries of a simulated peer that crashes never end, and Node.js keeps their abort signals, with
+ * all that those refer to.
  */
 const runsPerThreadMax = 200
 

@@ -1,8 +1,10 @@
 /**
  * Saves the folder of a running app as a `.tar.gz`: its *label* (a small file with the cluster's
- * name and public key), the store's backup, the app's own files, and the uploads. The store is read
- * first. An entry is written after its user's account and its photo, so the files that are read
- * later have both for every saved entry.
+ * name and public key), the store's backup, the app's own files, and the uploads. The app keeps
+ * running meanwhile, so the order matters, and the store is read first. Say that Ada signs up,
+ * uploads a photo, and then writes an entry that names it. If the backup has her entry, her account
+ * and her photo existed before it, so the files that are read later have them. In the other order,
+ * the backup could have the entry without the photo.
  */
 import { createWriteStream } from 'node:fs'
 import { lstat, mkdtemp, open, rm, stat } from 'node:fs/promises'

@@ -1,6 +1,12 @@
 /**
- * Saves an app's SQLite files, such as its accounts, each as one file. It retries the snapshot of
- * `sqlite-snapshot.ts`, and asks a busy app to delay its writes.
+ * Takes consistent snapshots of a running app's SQLite files, such as its accounts, for
+ * `dynamesh backup`. Each database becomes one file.
+ *
+ * SQLite can read a database that has a write-ahead log without blocking its writers, so such a
+ * database is copied through SQLite. Reading any other would take a lock that makes the app's
+ * writes fail or wait. So its file is copied without a lock, and the copy counts only if no write
+ * came in between. A busy app is asked to delay its writes for that. If all that fails, the
+ * database is read under the lock after all.
  */
 import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
@@ -59,8 +65,8 @@ export async function snapshotOf(
 }
 
 /**
- * Copies a database in a gap between two writes. Returns false for a file whose write-ahead log
- * SQLite can read instead, and for one that another process keeps writing.
+ * Copies a database without a lock, in a gap between two writes. Returns false if it should be read
+ * through SQLite instead: because it has a write-ahead log, or because no gap was found.
  */
 async function copyBetweenWrites(
   file: string,

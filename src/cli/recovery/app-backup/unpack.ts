@@ -1,4 +1,10 @@
-/** Checks the `.tar.gz` backup of an app (`save.ts`), and unpacks it into an empty folder. */
+/**
+ * Checks the `.tar.gz` backup of an app (`save.ts`), and unpacks it into an empty folder.
+ *
+ * The archive has the app's *label*, a small file with the cluster's name and its public key (the
+ * `authority`). It also has the backup of the store's data, the uploads, and the app's other files,
+ * among which may be its private key.
+ */
 import { open, readdir, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'

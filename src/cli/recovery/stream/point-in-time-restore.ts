@@ -117,13 +117,15 @@ async function check(
   } finally {
     terminal.redraw('')
   }
-  // `origin` is `'chosen'` for an earlier moment. For the latest one, it has the number of the last
-  // segment of each server's stream.
+  // For the latest restore point, the running server is also asked whether the backup is complete.
+  // Each server uploads a stream of numbered *segments*, and `origin` has the number of the last
+  // segment that was found in each stream. It is `'chosen'` for an earlier moment.
   if (running === undefined || restorePoint.origin === 'chosen') return
   const { sent, status } = running
   if (status.problem !== undefined)
     throw new StoreError(status.problem.code, status.problem.message)
-  // Only the server can tell that its latest segments are missing.
+  // A stream that has lost its latest segments looks intact. Only the server knows what it has
+  // sent.
   if (sent !== undefined && (restorePoint.origin[sent.id] ?? 0) < sent.last)
     throw new StoreError(
       'ERR_BACKUP_CORRUPT',

@@ -1,7 +1,8 @@
 /**
- * Executes the compensating writes that `dynamesh undo` has planned (`plan.ts`). Files and the logs
- * of shared documents go first, so that no entry has a dangling reference. The members of a deleted
- * team come last, so that they find all its data.
+ * Executes the compensating writes that `dynamesh undo` has planned (`plan.ts`). Files go first,
+ * and so do the *logs* of shared Yjs documents, which are the lists of their edits, so that no
+ * entry has a dangling reference. The members of a deleted team come last, so that they find all
+ * its data.
  */
 import type { Durable, KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'

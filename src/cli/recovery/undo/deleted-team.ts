@@ -1,7 +1,11 @@
 /**
- * Plans the writes by which `dynamesh undo` restores a deleted team's members from a backup. Their
- * rows get a version above that of the delete, so the back ends adopt them into the authoritative
- * *team state* (`app/members/team-state.ts`). Invitations do not come back.
+ * Plans the writes by which `dynamesh undo` restores a deleted team and its members from a backup.
+ * Invitations do not come back.
+ *
+ * Memberships are stored as *rows*, which here are JSON items of the library's own lists. Each row
+ * has a version, and the highest wins. The back ends keep the authoritative state of each team
+ * (`app/members/team-state.ts`), and adopt rows that are newer than it. So the restored rows get a
+ * version above that of the delete.
  */
 import { hashOf, userGroup } from '../../../app/model/ids.ts'
 import {
@@ -28,9 +32,12 @@ export interface ReturningTeam {
   readonly name: string
   readonly members: readonly { readonly user: string; readonly role: string }[]
   /**
-   * The writes, in rounds that are made in order. A page fetches an access token when it sees its
-   * user's row, so the team's list must show her by then. The row with the team's name is the last
-   * row, because until then the team counts as deleted, and an undo that was cut off begins again.
+   * The writes, in rounds that are made in order. The order matters twice:
+   *
+   * - The team's list comes before the users' lists. When Ada's page sees the team in her list, it
+   *   fetches a new access token, which covers the team only if the team's list has her by then.
+   * - The row with the team's name comes after all other rows. Until then the team counts as
+   *   deleted, so an undo that was cut off starts over when it is run again.
    */
   readonly rounds: readonly (readonly KeyWrite[])[]
 }
@@ -52,7 +59,8 @@ export async function returningTeam(
 ): Promise<ReturningTeam | undefined> {
   const read = async (keys: readonly Uint8Array[]): Promise<readonly Current[]> => {
     const all: Current[] = []
-    // An old copy could make a team look deleted, and readmit its removed members.
+    // The reads use a strict quorum. A stale copy could make a living team look deleted, and the
+    // undo would then readmit members who were removed since the backup.
     for await (const state of currentKeys(access, keys, { ...options, sloppy: false }))
       all.push(state)
     return all
@@ -60,6 +68,7 @@ export async function returningTeam(
   // The row `aboutId` has the team's name, unless the team is deleted.
   const aboutRow = await read([keyBytes([listOfParts([teamListName, team]), aboutId])])
   if (aboutRow.some(({ siblings }) => newestRowOf(siblings)?.name !== undefined)) return undefined
+  // A deleted team is in this list until a back end has finished erasing its data.
   const erasing = await read([keyBytes([erasingListName, team])])
   if (erasing.some(({ siblings }) => newestRowOf(siblings) !== undefined))
     throw new StoreError(

@@ -23,8 +23,9 @@ export function inferredOptions(
 }
 
 /**
- * The first character of a child's name says what it is (`dot-store.ts`): `.` a field of a record,
- * `/` a key of a map, `+` an element of a set, and `#` a part of a counter.
+ * Builds a type that fits all these states. A state is a tree, and the first character of a child's
+ * name says what the child is (`dot-store.ts`): `.` a field of a record, which is an object with
+ * fixed fields, `/` a key of a map, `+` an element of a set, and `#` a part of a counter.
  */
 function typeOf(nodes: readonly DotNode[]): DataType<unknown> {
   const children = nodes.flatMap(node => [...node.children])

@@ -2,9 +2,14 @@
  * Brings back, for `dynamesh undo`, the files that the entries of a backup name, and that the app's
  * folder or bucket no longer has.
  *
- * A deleted file stays deleted: the folder has a tombstone, and devices remember it. So its bytes
- * come back under a new path, which the entry then names. That path follows from the old one, so a
- * second undo finds the file of the first.
+ * The path of a deleted file can never be used again: the app's storage has a tombstone for it, and
+ * devices remember the delete. So the file's bytes come back under a new path, and the restored
+ * entry is changed to name that path. The new path is derived from the old one, so a second undo
+ * finds the file that the first has brought back.
+ *
+ * The planning calls `movesIn` for each entry, which only records what is lost. `bringBack` then
+ * writes the files. An app's bucket keeps deleted files in a *trash* for a while, which is the
+ * first place to look.
  */
 import { hash as hashOf } from 'node:crypto'
 import { createReadStream } from 'node:fs'

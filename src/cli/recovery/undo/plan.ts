@@ -1,7 +1,8 @@
 /**
  * Plans `dynamesh undo`: compares a backup with what the cluster has now, and lists the
  * compensating writes, which `apply.ts` makes. Each write has the causal context of this
- * comparison, so what a user writes after it is not replaced unseen.
+ * comparison. So if Ada edits an entry between the plan and the write, her edit is merged, and not
+ * overwritten.
  *
  * A shared Yjs *document* is a key and a *log*, which is a list of its edits. Only a deleted
  * document comes back.
@@ -118,9 +119,9 @@ export async function planUndo(planning: Planning): Promise<Plan> {
 }
 
 /**
- * Refuses the keys of memberships and devices. An old row of a team would give a removed member her
- * place again. An old list of a user's devices would lack the newer ones, whose tickets could then
- * not be revoked.
+ * Refuses the keys of memberships and devices. An old member list of a team would readmit a member
+ * who has been removed since. An old list of a user's devices would lack the newer ones, whose
+ * tickets could then not be revoked.
  */
 function mustBeAppData(key: Uint8Array): void {
   const name = reservedNameOf(key) ?? ''
@@ -245,12 +246,17 @@ interface Wanted {
 /**
  * Returns the bytes that bring an entry back to `value`.
  *
- * An entry that exists gets a new edit that sets the old value. Say that Ben is offline with the
- * wrong amount, and ticks the entry off. When his write arrives, the backup's own bytes would lose
- * to that amount, which is newer.
+ * An entry that exists gets a new edit that sets the old value. Putting the backup's own bytes back
+ * would not last. Say that Ada has changed an amount from 80 to 800 by mistake, and Ben's phone
+ * goes offline with that state. The operator undoes the mistake. Ben then edits another field, and
+ * his write carries Ada's 800 along. In the merge, the backup's 80 would be the older edit, and
+ * lose. A new edit is newer than Ada's, and wins.
  *
- * A deleted entry gets the backup's own bytes instead. A new edit would count its counters up from
- * zero. The counts in Ben's copy would then be added to those, and so be doubled.
+ * A deleted entry gets the backup's own bytes instead. A new edit would have to count its counters
+ * up from zero, say to 5. Ben's copy still has the original 5, and the merge would add the two up
+ * to 10.
+ *
+ * The entry also gets back the conflicts that it had in the backup.
  */
 function editedBack(
   format: EntryFormat,
@@ -268,6 +274,8 @@ function editedBack(
     // key has just those siblings already.
     let bytes = format.edit(base, value) ?? (areAllReadable ? undefined : format.merge(base))
     const state = (): Siblings => (bytes === undefined ? base : [siblingOf(bytes)])
+    // A conflict's losing value may name a file that comes back under a new path. Such a conflict
+    // is taken out, and added again below with the new path.
     const dangling = allConflicts(format.read(state()).conflicts).filter(
       each => !isSameJson(moved(each.value), each.value)
     )

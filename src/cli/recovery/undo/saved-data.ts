@@ -51,9 +51,9 @@ export class SavedData {
   readonly records: Map<string, { readonly key: Uint8Array; readonly record: StoredRecord }> =
     new Map()
   /**
-   * The lists that a backup has whole, because its server was an owner of the list's one partition.
-   * An item that such a list lacks did not exist. Of any other list, another server may have had
-   * more.
+   * The lists that some backup has completely. A list lies in one partition, so a server that owned
+   * any of its items had all of them. An item that the backup of such a list lacks did not exist
+   * then, and the undo may delete it. Of any other list, another server may have had more.
    */
   readonly wholeLists: Set<string> = new Set()
   /** For the path of each upload, the archive that has it. */
@@ -65,7 +65,10 @@ export class SavedData {
    * by its name.
    */
   readonly teamsOfThatName: Set<string> = new Set()
-  /** The first list found of the form `LIST:scope`, where LIST is the list that was named. */
+  /**
+   * A list of the form `LIST:scope` that the backup has, where LIST is the list that was named. If
+   * the backup has nothing of LIST itself, the error message suggests this one.
+   */
   scope: string | undefined
   /** When the newest of the backups was taken. */
   takenAtMs = 0
@@ -100,7 +103,9 @@ export class SavedData {
         this.streamed.set(name.slice(appNames.uploads.length + 1), file)
   }
 
-  /** Counts one more key towards the memory limit. */
+  /**
+   * Counts one more key, whose value has `bytes`, towards the memory limit, and throws beyond it.
+   */
   reserveMemory(bytes: number): void {
     this.#bytes += bytesPerKey + 3 * bytes
     if (this.#bytes <= memoryBytesMax) return

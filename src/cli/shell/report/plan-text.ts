@@ -43,6 +43,7 @@ function whoText({
   evicted,
   updated = []
 }: ChangePlan): (readonly [string, ...string[]])[] {
+  // A peer that does not exist yet has the made-up id `newcomer-…` in a plan.
   const newcomers = joining.filter(peer => peer.startsWith('newcomer-')).length
   const known = joining.filter(peer => !peer.startsWith('newcomer-'))
   const lines: (readonly [string, ...string[]])[] = [

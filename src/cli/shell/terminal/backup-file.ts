@@ -38,7 +38,8 @@ export async function isOfApp(file: string): Promise<boolean> {
       start = Buffer.concat([start, chunk])
       if (start.length >= 2 * tarMagicAt) break
     }
-    // A peer's backup begins with its name, and may have any text after it.
+    // A peer's backup may have "ustar" at that offset by chance, so its own first words rule it
+    // out.
     return (
       start.indexOf('ustar', tarMagicAt) === tarMagicAt && start.indexOf('dynamesh backup') !== 0
     )
