@@ -15,12 +15,15 @@ export function restartWithSmallYoungHeap(): void {
   const { execPath, execArgv, argv, env, platform, versions } = process
   // On Windows the attempt would print a warning.
   if ('bun' in versions || 'deno' in versions || platform === 'win32') return
-  // A process with flags of its own is left alone, which includes the one that replaces this one.
-  // Also, a preloaded script would run twice, and a debugger would lose its connection.
+  // A process that was given flags of Node.js is not restarted. A script that they preload would
+  // run twice, and a debugger would lose its connection. This also keeps the restarted process,
+  // which has `youngHeapFlag`, from restarting again.
   if (execArgv.length > 0 || (env['NODE_OPTIONS'] ?? '').trim() !== '') return
-  // Further file descriptors would be closed: a parent's channel, or a secret in /dev/fd/3.
+  // A restart closes all file descriptors but the standard streams. So it is skipped if the process
+  // has a channel to its parent, or if an argument or a variable names a descriptor, such as a
+  // secret in /dev/fd/3.
   if (process.send !== undefined || /\/fd\/\d/.test([...argv, ...Object.values(env)].join())) return
-  // A shell may have opened one that no argument names, such as the lock of `flock 9`.
+  // A shell may have opened a descriptor that no argument names, such as the lock of `flock 9`.
   if (hasInheritedDescriptor()) return
   try {
     process.execve?.(execPath, [execPath, youngHeapFlag, ...argv.slice(1)], env)

@@ -62,8 +62,8 @@ export const SMALL_ROW_BYTES_MAX = 2048
  *   epoch as a key, which fails if that key exists ({@link passFence}). That nearly doubles the
  *   time of a commit.
  * - `seal`: a new opener *seals* the log, by adding an empty entry under the next number. The old
- *   opener's commit adds its entry under that same number, and so fails. This costs nothing, but
- *   protects only a commit that appends to the log.
+ *   opener's commit adds its entry under that same number, and so fails. This needs no further
+ *   request, and is used for a commit that does nothing but append to the log.
  * - `epoch`: the transaction stays open until it has read the stored epoch, and is aborted if that
  *   has changed. It is used at the quota, because it needs no free space.
  */

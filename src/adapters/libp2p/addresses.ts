@@ -210,8 +210,8 @@ function checkedId(text: string | undefined): PeerId {
 }
 
 /**
- * Normalises a relay's URL. The result ends with a slash, as a path does that a proxy such as nginx
- * is configured to pass on.
+ * Normalises a relay's URL. The result ends with a slash, like the `location` in the configuration
+ * of a proxy such as nginx.
  */
 export function relayUrlOf(given: string): string {
   return new URL(given).href.replace(/\/*$/, '/')

@@ -445,8 +445,9 @@ async function peerOptions(
     ...numbers(invocation, ['r', 'w', 'weight']),
     keysMax: invocation.number('keys-max'),
     // `exactMark` is a prefix that says "take this name as it is written", for a name that looks
-    // like a mistake, such as one in quotes. The flag's parser has checked the name, and has
-    // stripped that prefix. The peer would check the name again, so the prefix is put back.
+    // like a mistake, such as one in quotes. The flag's parser has already stripped one such
+    // prefix, and the peer strips one too. So one is added here, and the peer gets the name exactly
+    // as it was parsed.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
 }

@@ -39,8 +39,9 @@ export function backingUp(
       }
       const start = { backup, waitMs: 0, warn }
       if (!isJoining(invocation, terminal)) await restoreServer(start, peer)
-      // After a restore, the devices' earlier tickets (access tokens) are ended, also at a later
-      // start. That is how they learn of the restore.
+      // A device's ticket (access token) from before a restore may grant access of which the
+      // restored data knows nothing. So if this server was ever restored, it refuses such tickets,
+      // at this start and at each later one. That is also how the devices learn of the restore.
       endEarlierTickets(peer).catch(() => undefined)
       return await startBackup(peer, start)
     } catch (error) {

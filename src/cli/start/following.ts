@@ -19,6 +19,8 @@ export async function serveEachLink(
   serve: Serve
 ): Promise<void> {
   const relays = givenRelays.length > 0 ? givenRelays : undefined
+  // The *copy* is this server's always-on replica of the group. It follows the group's moves, and
+  // `open` gives the peer for the current link.
   const copy = await followingCopy({ folder, peerOptions, relays, createPeer })
   try {
     for (let hasMoved = true; hasMoved;) {

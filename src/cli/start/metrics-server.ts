@@ -12,7 +12,10 @@ import type { Peer } from '../../store/api/peer.ts'
 import { openMetricsPort, prometheusType, type Answer, type MetricsPort } from './metrics-port.ts'
 
 export interface MetricsServer extends MetricsPort {
-  /** Replacements for the peer's requests that also measure them. */
+  /**
+   * Wrappers of the peer's `get`, `put` and `delete` that also time each call for the metrics. The
+   * caller assigns them to the peer.
+   */
   readonly calls: Pick<Peer, 'get' | 'put' | 'delete'>
 }
 

@@ -1,6 +1,9 @@
 /**
  * What `dynamesh start` adds to its peer for operators: the metrics port, and the calls of the
  * control socket.
+ *
+ * The *control socket* is the local socket by which other commands on this machine reach the peer.
+ * `ringTools` has the calls that it serves beyond the peer's own methods.
  */
 import type { ControlledPeer } from '../../platforms/nodejs/control/controlled-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'

@@ -1,6 +1,6 @@
 /**
  * Collects the bad records in the file of an import, with their lines, so that one run names
- * several mistakes.
+ * several mistakes. A *record* here is one row of CSV, or one JSON object.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { reasonOf } from '../../store/support/text.ts'

@@ -45,7 +45,7 @@ export class CheckedWrites {
   async discard(): Promise<void> {
     if (!this.isComplete) return
     this.isComplete = false
-    // The store may need this space.
+    // The file is emptied at once, because the peer's storage may be on the same disk.
     await this.#file.truncate().catch(() => undefined)
   }
 

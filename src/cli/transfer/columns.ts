@@ -1,6 +1,10 @@
 /**
  * Maps the columns of an imported file: which one has the id, and which field each other one goes
  * into.
+ *
+ * Names are matched loosely, so the column `Due date` goes into the field `dueDate`. The flags
+ * `--id`, `--rename`, `--skip` and `--type` override that. `entry` is always the description of an
+ * entry's type, whose `names` are its fields.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { columnsMax } from './limits.ts'

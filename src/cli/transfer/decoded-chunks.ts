@@ -16,9 +16,9 @@ export async function* decodedChunks(
   namedEncoding: string | undefined
 ): AsyncIterable<string> {
   const decoder = new TextDecoder(namedEncoding ?? 'utf-8', { fatal: true })
-  // UTF-16 without a byte order mark can be valid UTF-8 with zero bytes in it, so those are a fault.
-  // A cell may really have one, which `--encoding utf-8` allows. UTF-16 is then still refused,
-  // because each of its line breaks has a zero byte.
+  // UTF-16 without a byte order mark can pass for valid UTF-8 with zero bytes in it. So by default
+  // any zero byte is a fault. A user whose cells really have zero bytes can say `--encoding utf-8`.
+  // Then only a zero byte next to a line break is a fault, which still catches UTF-16.
   const zeroByte = namedEncoding === undefined ? /\0/ : /\0[\r\n]|[\r\n]\0/
   let line = 1
   let lastCharacter = ''
@@ -76,8 +76,10 @@ function decoded(decoder: TextDecoder, chunk: Uint8Array | undefined): string | 
 }
 
 /**
- * A fatal decoder does not say where it has failed. A lenient one puts U+FFFD there, and also for
- * the rest of a character with which the chunk may begin.
+ * Returns the chunk's text before its first fault, from which the fault's line is counted. A fatal
+ * decoder does not say where it has failed, so this uses a lenient one, which puts U+FFFD there.
+ * The chunk may begin in the middle of a character, which gives U+FFFD too, so those at the start
+ * are skipped.
  */
 function textBeforeFault(chunk: Uint8Array | undefined, encoding: string): string {
   const lenient = new TextDecoder(encoding).decode(chunk).replace(/^\uFFFD{1,3}/, '')

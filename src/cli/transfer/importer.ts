@@ -4,7 +4,10 @@
  * so a second run writes only what the first has left.
  *
  * The first pass *spools* its writes to a temporary file. If all keys are new, the second pass
- * sends those, and need not read the file again. A *fingerprint* is a short hash of a key.
+ * sends those, and need not read the file again. A *record* here is one row or JSON object of the
+ * file. A key must not occur twice, so the first pass keeps a *fingerprint* of each, which is a
+ * short hash. Only if two fingerprints are equal is the file read again, to compare the keys
+ * themselves.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -36,7 +39,9 @@ export interface ImportContext {
   /** The file as the operator has named it. */
   readonly name: string
   readonly formats: KeyFormats
+  /** Checks that the team of each list exists. It is absent without a model, or with --any-team. */
   readonly teams: KnownTeams | undefined
+  /** Tells which keys belonged to users whose data was erased, and must not come back. */
   readonly erased: ErasedUsers
   readonly selection: Selection | undefined
   /** The writes that the first pass saves in a temporary file, for the second pass to send. */

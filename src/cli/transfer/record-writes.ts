@@ -22,6 +22,8 @@ export function writesOf(
   const expiresAt = record.expiresAt ?? (keptExpiryMs(siblings) || undefined)
   const asWrites = (values: readonly Uint8Array[]): readonly KeyWrite[] =>
     values.map(value => ({ key, context, value, expiresAt }))
+  // A record has either `values`, which are raw bytes and are stored as they are, or an `entry`,
+  // which is applied as an edit through the collection's format.
   if ('values' in record) {
     const missing = record.values.filter(one => !stored.some(other => equalBytes(one, other)))
     if (missing.length === 0 && stored.length === record.values.length) return []
@@ -32,6 +34,8 @@ export function writesOf(
   const { value, error } = format.read(siblings)
   if (error !== undefined)
     throw bad('the model cannot read what is stored there; fix that with `dynamesh put --resolve`')
+  // An entry that already broke its schema when it was exported is written without the schema.
+  // `losers` are its exported conflicts, which are added after the edit.
   const editor = record.hasIssues === true ? format.unchecked() : format
   const edited = editor.edit(siblings, format.completed(record.entry, value))
   const bytes =

@@ -4,14 +4,15 @@
  *
  *     {"list":"tasks","id":"milk","value":{"title":"Milk","done":false}}
  *
- * An entry with losing values also has `conflicts`, and one that breaks its schema `issues`, as a read
- * gives them.
+ * An entry may also have `conflicts`, which are the values of its fields that have lost to a
+ * concurrent edit (*losers*). One that breaks its schema has `issues`.
  *
- * An import also takes a *plain row*, whose fields stand beside its id. It must tell such a row from
- * the *wrapped* form above.
+ * An import also takes a *plain row*, whose fields stand beside its id, as in
+ * `{"id":"milk","title":"Milk"}`. It must tell such a row from the *wrapped* form above. That is
+ * hard if a row has a column that is called `value`, and then the app's model decides.
  *
- * A value that is no entry has a `kind`, as in `dynamesh list --json`, and comes back byte for byte.
- * A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
+ * A value that is no entry has a `kind`, as in `dynamesh list --json`, and comes back byte for
+ * byte. A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
  */
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -61,7 +62,7 @@ export type ImportedRecord = {
 export interface RecordRules {
   /** The list for a record that names none. */
   readonly list: string | undefined
-  /** Why `list` cannot have entries. */
+  /** The error's text if `list` cannot have entries, because each team or user has its own list. */
   readonly listAdvice: string | undefined
   /** True if the model is a result of `defineModel`. */
   readonly isDefined: boolean
@@ -70,7 +71,9 @@ export interface RecordRules {
   readonly formatOf: (key: Uint8Array) => EntryFormat | undefined
 }
 
-/** An app may say "never" with a number that no `Date` holds. */
+/**
+ * The latest expiry that is exported. An app may say "never" with a number that no `Date` holds.
+ */
 const latestMs = Date.UTC(9999, 11, 31, 23, 59, 59, 999)
 
 const kinds: readonly unknown[] = ['json', 'text', 'bytes']
@@ -194,6 +197,8 @@ function isWrappedWithoutList(fields: ReadonlyMap<string, unknown>, rules: Recor
   if (kindOf(value) === 'an object' && kind === undefined && !fields.has('key')) return true
   const { list = '', idField, fieldOf, formatOf } = rules
   const format = formatOf(keyOf(list, fields.get(idField), idField))
+  // `row` is the entry that the object would be as a plain row. It keeps the id only if the entry
+  // may have a field of that name.
   const keepsId = fieldOf(list).type === undefined || hasField(fieldOf(list), idField)
   const row = Object.fromEntries([...fields].filter(([name]) => keepsId || name !== idField))
   // If only one of the two readings is possible, that reading wins. If both are, this throws.

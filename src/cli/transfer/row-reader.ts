@@ -109,7 +109,9 @@ export class RowReader {
     const losers = losersIn(takeCell(ownColumns.conflicts))
     const hasIssues = takeCell(ownColumns.issues) !== undefined
     if (field.type === undefined && this.#rules.formatOf(key) === undefined) throw unknownList(key)
-    // In doubt, a column called `id` or `_id` is only the key, and any other is a field too.
+    // The id's column may also be a field of the entry. Where the model does not tell, a column
+    // called `id` or `_id` is only the key, and any other, such as `email`, is stored as a field
+    // too.
     const isNamedId = /^_?id$/i.test(id ?? '')
     if (id !== undefined && !this.#isField(id, field, !isNamedId)) cells.delete(id)
     const read = (cell: string, target: Target): unknown => this.values.fromCell(cell, target)
@@ -170,8 +172,8 @@ export class RowReader {
   }
 
   /**
-   * True if the id's column is also a field of the entry. A record's type says so. A codec may not
-   * tell, and then `isKeptInDoubt` decides.
+   * True if the id's column is also a field of the entry. A CRDT type lists its fields, and so
+   * tells. A collection with a codec may not, and then `isKeptInDoubt` decides.
    */
   #isField(id: string, entry: Field, isKeptInDoubt: boolean): boolean {
     const name = this.columns.fieldOf(id, entry)
@@ -250,7 +252,10 @@ export class RowReader {
 const newId = (content: string, number: number): string =>
   `${String(number).padStart(9, '0')}-${hash('sha256', content).slice(0, 12)}`
 
-/** True for a CRDT without parts, such as a counter. Only records and maps have `typeOf`. */
+/**
+ * True for a CRDT without parts, such as a counter. Only the types with fields or keys have
+ * `typeOf`.
+ */
 const isSingleValueType = ({ type }: Field): boolean =>
   type !== undefined && type.typeOf === undefined
 

@@ -99,8 +99,9 @@ async function copyRow(
 }
 
 /**
- * Deletes the copied accounts of erased users. An erasure between two copies has deleted the
- * account only from the file.
+ * Deletes the copied accounts of erased users. Say that an operator copies the accounts while the
+ * app still uses the SQLite file, and then erases Ben. That deletes his account only from the file.
+ * So the next copy must delete it from the store.
  */
 async function removeErased({ store, isErased }: CopyDependencies, tables: Tables): Promise<void> {
   for await (const { itemText = '' } of itemsOf(store, copiedList(store), userTable)) {

@@ -1,8 +1,9 @@
 /**
  * Renders the report of `dynamesh simulate`: totals, tables of faults and outcomes, and details of
  * each failure. A *seed* determines one simulated run, and its *schedule* is the numbered list of
- * the faults that it injects. A *trace* has a line for each event of a run. An *excused* case is
- * one that the run's checks have noticed, but have counted instead of failing the run.
+ * the faults that it injects. A *trace* has a line for each event of a run. An *excused* case is a
+ * known anomaly that takes two faults together, and that the checks count instead of failing the
+ * run.
  */
 import { replayFlags } from '../../../simulation/run/replay.ts'
 import type { SimulationResult } from '../../../simulation/run/simulation-api.ts'

@@ -113,8 +113,10 @@ function interruptions(): AbortSignal {
 const parentPollMs = 200
 
 /**
- * `npx` and `npm run` pass SIGTERM to a shell, which may end without passing it on. This process
- * then gets another parent. A script that puts the program in the background is left alone.
+ * Calls `stop` when the npm script that has started this program was ended. `npx` and `npm run`
+ * pass SIGTERM to a shell, which may end without passing it on. This process then gets another
+ * parent, so the parent's id is polled. A script that puts the program in the background is left
+ * alone, because there the parent is meant to end first.
  */
 function onNpmEnded(stop: () => void): void {
   // This matches a script that begins with `dynamesh`, and has no `&`.

@@ -1,4 +1,10 @@
-/** Finds the header row of a CSV file, which may lie below a title, and with it the separator. */
+/**
+ * Finds the header row of a CSV file, which may lie below a title, and with it the separator.
+ *
+ * Neither is known in advance. So each of the first lines is parsed with each separator, and every
+ * result is a *candidate*. The best candidate has the most cells that are names of the model's
+ * fields.
+ */
 import { parse, type Options } from 'csv-parse/sync'
 import { columnsMax } from '../limits.ts'
 import { separators } from '../choices.ts'
@@ -25,8 +31,9 @@ interface Candidate extends Header {
 }
 
 /**
- * Matches the start of a file of `dynamesh export`, whose header is always its first line. A line
- * inside one of its texts may look even more like a header.
+ * Matches the start of a file of `dynamesh export`, whose header is always its first line. For such
+ * a file no later line is considered, because a line inside one of its multi-line texts may look
+ * even more like a header.
  */
 const exportStart = /^"(_?id|_list)"[,;\t|]"[\p{L}_]/u
 const linesMax = 100
@@ -75,6 +82,7 @@ function candidatesIn(
     const rest = Buffer.from(start.slice(offset))
     for (const delimiter of separator ?? Object.values(separators)) {
       const options = optionsOf(delimiter, text)
+      // `unguarded` removes the apostrophe that an export puts before a text like a formula.
       const names = firstRowOf(rest, options).map(cell => unguarded(cell).trim())
       const words = [...new Set(names)].filter(name => /^[\p{L}_]/u.test(name)).length
       const expected = new Set(names.filter(isExpected)).size

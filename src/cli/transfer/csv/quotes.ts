@@ -19,7 +19,9 @@ export function withBareQuotes(
   take: (cells: readonly string[]) => void
 ): Options {
   const separator = `\\u${String(options.delimiter).charCodeAt(0).toString(16).padStart(4, '0')}`
-  // `raw` has only the first byte of a wide space that the parser has trimmed.
+  // A regular expression for white space other than the separator. It includes U+FFFD: where the
+  // parser has trimmed a space of several bytes, `raw` has only its first byte, which decodes to
+  // that character.
   const space = `(?:[^\\S${separator}]|\\uFFFD)*`
   const padding = options.trim === true ? space : ''
   // A cell is either quoted as a whole, or does not begin like a quoted one. That refuses ` "a,b"`

@@ -47,7 +47,11 @@ function mustNotBeTotal(last: Row): void {
     )
 }
 
-/** Some programs end each row with a separator. If only some rows have more cells, those have shifted. */
+/**
+ * Compares the widths of two neighbouring rows. Some programs end each row with a separator, so an
+ * empty cell beyond the header is fine if all rows have it. If only one row has it, that row
+ * probably has an unquoted separator in a cell, and its later cells have shifted by a column.
+ */
 function mustHaveSameWidth(one: Row, other: Row, { names }: Header): void {
   const { cells, line } = one.cells.length > other.cells.length ? one : other
   if (one.cells.length === other.cells.length || cells.length <= names.length) return

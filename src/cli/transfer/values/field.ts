@@ -2,6 +2,10 @@
  * Finds out which values the model accepts for an entry or one of its fields, so that an import
  * knows whether the cell `42` is a number or a text. Neither a data type nor a Standard Schema
  * describes itself, so they are probed with sample values.
+ *
+ * A `Field` has up to two sources. Its `type` is its CRDT data type, such as a counter, or a
+ * *record* with fixed fields. A collection with a codec has none. Its schema is the app's
+ * validator, such as one of Zod. A field *takes* a value that both accept.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -52,8 +56,9 @@ export class Field {
   }
 
   /**
-   * True if the field takes the value, and is meant for its type. `register(0)` takes any value,
-   * and only its default tells which type the app means.
+   * True if the field takes the value, and the app also means it to have a value of that type.
+   * `register(0)` takes the text "42", because a register takes anything. But its default shows
+   * that the app means a number, so it does not expect that text.
    */
   expects(value: unknown): boolean {
     if (!this.takes(value)) return false
@@ -91,8 +96,9 @@ export class Field {
   }
 
   /**
-   * A fast path that avoids the trial write for most cells. It excludes a register with a schema
-   * (which has `hides`), and requires an integer for a counter (which has `needsDots`).
+   * True if the value surely fits the data type, because it is a primitive of the default's type.
+   * That saves the trial write for most cells. A register with a schema of its own, recognised by
+   * `hides`, always needs the trial. A counter, recognised by `needsDots`, takes only integers.
    */
   #isOfPlainType(value: unknown): boolean {
     if (this.type === undefined || 'hides' in this.type || typeof value === 'object') return false

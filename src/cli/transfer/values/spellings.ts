@@ -1,7 +1,12 @@
 /**
- * Disambiguates `1.234` and `01/02/2027`: by a flag, or by the other values of the column. Those
- * may come later, so the first ambiguous value asks for a *survey*, an extra pass over the file. A
- * *spelling* is a convention, such as a decimal comma or the day first.
+ * Disambiguates numbers and dates such as `1.234` and `01/02/2027` for `dynamesh import`, where no
+ * flag says how to read them. A *spelling* is a convention, such as a decimal comma or the day
+ * first.
+ *
+ * The other values of the column decide. If it also has `31/01/2027`, which can only have the day
+ * first, that *proves* the spelling for the column. Such a value may come later in the file. So the
+ * first ambiguous value sets `survey` to `'wanted'`. The caller then makes an extra pass over the
+ * whole file, the *survey*, and reads the value again.
  */
 import { columnsMax } from '../limits.ts'
 

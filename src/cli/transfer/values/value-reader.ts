@@ -314,8 +314,9 @@ const takesOnlyWhole = (field: Field, whole: number): boolean =>
   field.takes(whole) && !field.takes(whole + 0.5) && !field.takes(whole - 0.5)
 
 /**
- * True if the field takes only dates. A schema for names or phone numbers takes a date too, but
- * also as many letters or digits.
+ * True if the field takes only dates. That it takes a date is no proof, because a schema for names
+ * or phone numbers takes one too. But such a schema also takes the date with all digits replaced by
+ * letters, or with all other characters replaced by digits.
  */
 function takesOnlyDates(field: Field): boolean {
   const now = new Date().toISOString()
