@@ -1,6 +1,7 @@
 /**
- * The framing of the libp2p streams between two peers. A stream carries frames, each `length (4
- * bytes, big-endian) · kind (1 byte) · body`, where the length counts the kind and the body.
+ * The framing of the libp2p streams between two peers. Each frame is a length of four bytes,
+ * big-endian, then one byte for its kind, and then its body. The length counts the kind and the
+ * body.
  *
  * Most frames are messages of the store, which this layer does not look into. The others control
  * the stream: the hello exchange, credit, heartbeats and the goodbye. Their bodies are protobuf
