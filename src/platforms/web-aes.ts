@@ -4,6 +4,7 @@
  */
 import type { MailboxCipher } from '../store/mailbox/format/cipher.ts'
 
+/** Only a cast: the types of WebCrypto refuse bytes that might lie in a `SharedArrayBuffer`. */
 export const unshared = (bytes: Uint8Array): Uint8Array<ArrayBuffer> =>
   bytes as Uint8Array<ArrayBuffer>
 

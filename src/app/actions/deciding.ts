@@ -43,8 +43,9 @@ const failedRefusal = refused('failed', 'The server has failed at this. Nothing 
 export async function decide(attempt: Attempt, rounds: number): Promise<Decision> {
   const { dependencies, action, retryState } = attempt
   const { definitions, environment } = dependencies
-  // The first two refusals keep an action from running twice. Its records may have expired, or
-  // (`lost`) the device has seen an answer that a restore from a backup has since lost.
+  // The first two refusals keep an action from running twice. With `mayBeForgotten`, the action is
+  // so old that it may have run, and its records have expired since. With `lost`, the device has
+  // already seen an answer, which the servers have lost in a restore from a backup.
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
   if (action.lost !== undefined) return refused('abandoned', lostReason)
@@ -86,9 +87,9 @@ function hasWaitedForDefinition({ dependencies: { environment }, retryState }: A
 /**
  * True if an action that this one retries has been accepted. Say Ada's action is refused, and she
  * tries it again. Then the servers are restored to a backup that has the first action and not its
- * refusal, so both would be decided, and her request might be carried out twice. A refusal is
- * therefore agreed for the first action once more. If that finds it accepted meanwhile, the caller
- * refuses the retry.
+ * refusal, so both would be decided, and her request might be carried out twice. So this function
+ * proposes a refusal of the first action by Paxos. If that refusal is agreed, only the retry can
+ * run. If the first action turns out to be accepted already, the caller refuses the retry.
  */
 async function isEarlierTryAccepted({
   dependencies,

@@ -24,7 +24,11 @@ interface FailedRun {
   readonly attempts: number
 }
 
-/** Six attempts take about five seconds. A failing `decide` is refused after five attempts. */
+/**
+ * An action counts as stuck after this many failed attempts, which take about five seconds. An
+ * action whose `decide` keeps failing is refused after five attempts, and so before it would count
+ * as stuck.
+ */
 export const stuckAfterAttempts = 6
 const errorLengthMax = 1000
 
@@ -98,6 +102,7 @@ export class StuckActions {
     this.#items.add(run.name)
     await peer.update([stuckList, run.name], () => anyJson.encode(record), { signal })
     if (isJob(run.name)) return
+    // The marker's id says that the action is stuck. Its value is just an empty answer.
     const forPage: StoredAnswer = { changed: [] }
     await peer.update(
       [answersList(run.sender.name), stuckMarkerId(run.subject.id)],

@@ -1,7 +1,11 @@
 /**
- * The stored entries of a materialized view's reverse index, which maps each input entry to the
- * lists that have a row for it (`reverse-index.ts`). This file also removes an erased user from
- * them.
+ * The stored form of a materialized view's reverse index (`reverse-index.ts`). A view turns each
+ * input entry into rows in output lists, such as one list for each user. For each input entry, the
+ * index stores the scopes of the lists that have a row for it. `into` is the name of the view's
+ * output collection.
+ *
+ * The scope of a user's list names that user. So this file also takes her scope out of the index
+ * when her account is erased.
  */
 import type { CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'

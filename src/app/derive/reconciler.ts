@@ -9,9 +9,10 @@
  * written that for her second, and the older row would stay. Here that late write shows in the
  * target's feed, and the row is reconciled again (`rowChanged`).
  *
- * A row's id is the `prefix` of its source list, followed by the entry's id. A source list's
- * `naming` is the entry that makes its scope part of the view, such as its team's entry in the list
- * of all teams, which has the members. Without it, the source should have no rows.
+ * The type `Source` describes a whole input list. A row's id is that list's `prefix`, followed by
+ * the id of the input entry. The list's `naming` is the entry that makes the list part of the view.
+ * For the tasks of a team, that is the team's own entry in the list of all teams, which has its
+ * members. If that entry is deleted, the team's tasks should have no rows.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Author } from '../../store/extension/write-author.ts'
@@ -104,6 +105,7 @@ export class Reconciler {
     }
     const wanted = new Map<string, unknown>()
     for (const [scope, row] of byScope)
+      // The app's function may give a row for a scope that this view does not write.
       if (lists.target(scope) === undefined) lists.omit(scope)
       else wanted.set(scope, row)
     gauges.sources.set(rowId, Number(value !== undefined))

@@ -6,7 +6,10 @@
 /** The lists of one collection that a derivation reads or writes. */
 export interface Side {
   readonly list: string
-  /** The sorted names of the scopes, or the list that has those names. */
+  /**
+   * The scopes of the collection that are used, such as teams. This is either their sorted names,
+   * or the name of another list, whose entries name them. It is `undefined` if neither is known.
+   */
   readonly scopes: readonly string[] | string | undefined
 }
 

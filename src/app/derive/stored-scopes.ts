@@ -25,7 +25,11 @@ export function scopesOf(list: string): readonly string[] {
   )
 }
 
-/** The scopes of each list whose name has `rest` after that of the collection. */
+/**
+ * Yields the scopes of each stored list of a collection. Only lists count in whose name the part
+ * after the collection's name matches `rest`. For `tasks:home`, that part is `:home`, and the
+ * scopes are `['home']`.
+ */
 export async function* storedScopes(
   { peer, namesUnder }: Lister,
   collection: string,

@@ -9,7 +9,10 @@ import { warnOfRivals, type Flow } from './rival-sources.ts'
 import type { Derivation } from './types.ts'
 
 interface Contender {
-  /** Derivations with identical inputs give the same rows, and can run side by side. */
+  /**
+   * The options that decide the rows: the function `rows`, and the source lists. Calls in which
+   * these are identical give the same rows, and can run side by side.
+   */
   readonly inputs: readonly unknown[]
   /** The lists that it reads and writes. */
   readonly flow: Flow

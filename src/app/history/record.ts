@@ -12,6 +12,10 @@ export interface RecordedChange extends ChangeOrigin {
   readonly changeId: string
   /** Sorts the changes of one entry. It begins with the time of a hybrid logical clock. */
   readonly sortKey: string
+  /**
+   * Names the device that made the change and the server that took it. The history coalesces only
+   * changes of one source.
+   */
   readonly source: string
   readonly before: unknown
   readonly after: unknown
@@ -23,8 +27,8 @@ export interface EncodedRecord {
 }
 
 /**
- * Returns the id of a change's record. If the entry's id ends in its author, so does the record's,
- * so that it is erased with her entries.
+ * Returns the id of a change's record. An entry's id may end in its author, as in `note~ada`. The
+ * record's id then gets that suffix too, so that the record is erased with Ada's entries.
  */
 export function recordIdOf({ list, id, sortKey }: RecordedChange): string {
   const author = userOfId(id)
@@ -39,6 +43,7 @@ export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedR
   const { id: entry, user, sentBy, via, name, at, source } = change
   const { fields, before, after } = differenceOf(change)
   const type = typeOfChange(change)
+  // Later changes may be coalesced into this record, so it names the last one that it includes.
   const last = [change.sortKey, change.changeId] as const
   const metadata = { entry, type, user, sentBy, via, name, at, fields, last, source }
   const whole = keepsValues ? encoded({ ...metadata, before, after }) : undefined

@@ -92,8 +92,8 @@ export async function getEntry(call: Call): Promise<Reply> {
 
 export async function putEntry(call: Call): Promise<Reply> {
   const { collection, kind, outlined, id, key, context } = await writableOf(call, true)
-  // A write reads the stored entry, and so needs the grant to read, unless it is that of a codec
-  // and has a context.
+  // Most PUTs read the stored entry, and so need the grant to read too. The exception is a PUT with
+  // a context into a collection with a codec, which only replaces values.
   const readsEntry = context === undefined || kind === 'data type'
   if (readsEntry) mustGrantKey(call.login, key, 'read')
   mustBeWholeValue(call.request)

@@ -112,9 +112,11 @@ function retryAfterSeconds({ code, details }: StoreError): number {
 }
 
 /**
- * Of an error's details only the request id is passed on. Others hold stored values, which a client
- * that may only write must not see. `mayHaveWritten` says whether a write had begun when something
- * else than the store threw.
+ * Turns whatever a route has thrown into an answer. Of the error's details, only the request id is
+ * passed on. Other details may hold stored values, which a client that may only write must not see.
+ *
+ * An error that is no `StoreError` does not say whether the write has happened. Its outcome is
+ * `'indeterminate'` if the route had begun a write (`mayHaveWritten`), and otherwise `'none'`.
  */
 export function failureOf(thrown: unknown, mayHaveWritten: boolean): Failure {
   const error = isStoreError(thrown)

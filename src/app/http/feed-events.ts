@@ -48,8 +48,8 @@ export class FeedEvents {
   /** True once the client has caught up, so that the next read waits for a new change. */
   #isCurrent = false
   /**
-   * True if the stream reserves memory before it reads, which it does from a large page until it
-   * has caught up.
+   * True if the stream must reserve `reservedBytes` before it reads the next page. That begins when
+   * a stream that is behind meets a large page, and ends when the stream has caught up.
    */
   #reservesMemory = false
   /** A page that needs a further event. */

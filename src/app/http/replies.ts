@@ -61,7 +61,10 @@ export function contextReply(value: object, context: Uint8Array, status = 200): 
   )
 }
 
-/** Like {@link contextReply}, for a long context: the JSON has it only if no header can. */
+/**
+ * Like {@link contextReply}, but sends the context only once, since it may be long: in the header
+ * if it fits there, and otherwise in the JSON.
+ */
 export function headerContextReply(value: object, context: Uint8Array): Reply {
   const text = toBase64Url(context)
   return text.length > contextHeaderLengthMax
@@ -106,7 +109,8 @@ function streamOf(
     ended.abort()
     end()
   }
-  // A stream that has failed throws if it is closed later, when its client leaves.
+  // `finish` also removes the listener that closes the stream when the client leaves. Closing a
+  // stream that has failed would throw.
   const fail = (error: unknown): never => {
     finish()
     throw error
@@ -118,8 +122,8 @@ function streamOf(
         new StoreError('ERR_ABORTED', `The client has read nothing for ${clientTimeoutMs} ms.`)
       )
     }, clientTimeoutMs)
-    // An answer that nobody reads must not keep a process alive. Not every platform has such
-    // timers.
+    // An answer that nobody reads must not keep a process alive. On some platforms a timer is only
+    // a number, and has no `unref`.
     if (typeof timer === 'object') timer.unref()
   }
   return new ReadableStream<Uint8Array>(

@@ -35,9 +35,10 @@ export class Schedule {
   async catchUp(
     dependencies: JobDependencies & { readonly published?: Promise<boolean> }
   ): Promise<number> {
-    // The names of the schedules are stored in the cluster first, because that step moves the
-    // checkpoint of a newly added schedule to now (`schedule-names.ts`). `false` means that the
-    // back end has stopped before that.
+    // At its start, a back end stores the names of its schedules, and moves the checkpoint of a
+    // newly added schedule to now (`schedule-names.ts`). This waits for that step, or it could
+    // catch up a run from the time when the app did not have the schedule. `published` resolves to
+    // false if the back end has stopped first.
     if ((await dependencies.published) === false) return Infinity
     const { peer, signal } = dependencies
     const key = scheduleKey(this.name)
@@ -55,7 +56,8 @@ export class Schedule {
       const dueAt = this.#lastRunBetween(sinceMs, nowMs)
       await enqueue(dependencies, this.strand, dueAt, { id: digestOf(this.name, dueAt), isDue })
     }
-    // A checkpoint from a clock that was a year ahead must not stop the schedule for a year.
+    // A checkpoint that lies in the future is rewritten too. If a back end whose clock was a year
+    // ahead has stored it, no run would otherwise be due for a year.
     if (isDue || checkpoints.length === 0 || sinceMs > nowMs) {
       const checkpoint: Checkpoint = { schedule: this.#text, untilMs: nowMs }
       await peer.put(key, context, anyJson.encode(checkpoint), { ...write, signal })

@@ -51,6 +51,7 @@ export function hasUnknownValue(
         effect.misfits().some(({ isUnknown, isMetadata }) => !isUnknown && !isMetadata)
       )
     })
+  // The event shows the entry both before and after the change, so both must be readable.
   return isMisread(after) || isMisread(before)
 }
 

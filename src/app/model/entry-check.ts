@@ -4,8 +4,10 @@
  * role.
  *
  * A limit may have a condition, `if`, on the values before and after a write. Say that it allows
- * draft to sent, and sent to paid, but not draft to paid. The outbox must then not coalesce those
- * two edits. So the check marks the second as the beginning of a new *step* (`steps.ts`).
+ * draft to sent, and sent to paid, but not draft to paid. Ada makes both allowed edits offline. Her
+ * outbox normally coalesces the unsent edits of an entry, but the server would then see draft to
+ * paid, and refuse it. So the check returns `writeStep` for the second edit. That marks it as the
+ * beginning of a new *step*, which is sent as a write of its own (`steps.ts`).
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'

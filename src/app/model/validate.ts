@@ -85,6 +85,7 @@ export function schemaErrorOf(write: WriteToValidate, onOldIssue?: () => void): 
   return before ? addedFaultOf(writeToValidate({ ...write, before }), onOldIssue) : error
 }
 
+/** Returns the message for a fault of type, size or schema that this write adds to the entry. */
 function addedFaultOf(
   { collection, before, written, effect }: WriteToValidate,
   onOldIssue?: () => void
@@ -236,6 +237,7 @@ function conditionErrorOfWrite(limited: LimitedWrite, before: unknown): string |
   let error = askCondition(limited, before, after)
   for (const loser of write.effect?.losers() ?? []) error ??= askCondition(limited, before, loser)
   for (const loser of write.effect?.dismissed() ?? [])
+    // A result is an error message, so `&&` gives an error only if both changes are forbidden.
     error ??= askCondition(limited, loser, after) && askCondition(limited, before, loser)
   return error
 }
@@ -290,6 +292,8 @@ const earlierOf = ({ write }: LimitedWrite, name: string): readonly EarlierField
  */
 function closedEarlierFieldOf(limited: LimitedWrite): string | undefined {
   const { write, who } = limited
+  // `noAdd` lists the roles that an earlier model did not let set the field. Such a role passes
+  // only if the field has just its default, whose stored form is `blank`.
   const isAllowed = (name: string): boolean =>
     write.collection.dropped.has(name) ||
     earlierOf(limited, name).some(

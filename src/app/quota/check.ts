@@ -120,8 +120,9 @@ function mayShrink({ key, before, written }: CheckedWrite): boolean {
 }
 
 /**
- * True if the grants show a membership of the team. The grant for creating teams covers the team's
- * list too, but has a shorter prefix.
+ * True if the grants show a membership of the team. A member has a grant whose prefix is exactly
+ * the name of the team's list. The grant for creating teams covers that list too, but by a shorter
+ * prefix, and must not count.
  */
 function isMember(grants: readonly Grant[], team: string): boolean {
   const list = utf8(listOf(teamListName, team))

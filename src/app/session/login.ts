@@ -27,7 +27,10 @@ export class Login {
   readonly memory: LoginMemory
   readonly #cluster: string | undefined
   readonly #logOut: PageOptions['logOut']
-  /** The check of the login that failed requests share. It resolves to its own error, if any. */
+  /**
+   * The running check of the login. Requests that fail at the same time all share this one check.
+   * It resolves to the error of the check itself, if that fails.
+   */
   #checking: Promise<StoreError | void> | undefined
 
   constructor(options: PageOptions) {
@@ -45,8 +48,9 @@ export class Login {
   async account(): Promise<Account | undefined> {
     const { memory, server } = this
     const before = memory.read()
-    // The short timeout falls back to the remembered user. It does not apply if the server has
-    // rendered this page for somebody else: Ben's page must not open Ada's data.
+    // If a user is remembered, the app waits only briefly for the server, and then opens with her
+    // data. But if the server has rendered this page for somebody else, the app waits the full
+    // time: Ben's page should not open Ada's data just because the answer is slow.
     const renderedUser = renderedUsers.get(this.#cluster ?? memory.known().cluster ?? '')
     const isRemembered = before.login === 'active' && before.user === (renderedUser ?? before.user)
 

@@ -1,6 +1,6 @@
 /**
- * The paths at which `startServer` answers, and so where a page looks unless it is told otherwise.
- * The two headers let a server notice that it has lost its data.
+ * The URL paths at which the app's server (`startServer`) answers. A page uses them unless its
+ * options name others. The two headers below let a server notice that it has lost its data.
  */
 export const meshPath = '/mesh'
 export const sessionPath = '/mesh/session'

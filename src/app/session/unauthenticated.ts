@@ -1,13 +1,11 @@
 /**
  * Recognises the responses by which an authentication middleware before `sessionHandler` says that
- * nobody is logged in. Any other answer that is not the handler's counts as offline: a hotel's
- * page, a proxy's error, a page about maintenance, the 404 of a deploy, or what a service worker
- * makes up without a network.
+ * nobody is logged in. Any other answer that is not the handler's counts as offline: a captive
+ * portal such as a hotel's Wi-Fi page, a proxy's error, a page about maintenance, the 404 of a
+ * deploy, or what a service worker makes up without a network.
  *
  * A mistake loses no work either way. But an ended login that is taken for offline shows Ada's data
  * to the next person at her computer, so an answer that could be both ends the login.
- *
- * "A hotel's page" stands for any captive portal, which answers in place of the site.
  */
 import { isRedirectedAway, isOtherPage, isOutage } from '../files/responses.ts'
 import { mediaTypeOf } from '../../store/support/responses.ts'
@@ -47,7 +45,7 @@ export function isUnauthenticated({ response, text, fields }: Answer, url: strin
   if (isRewritten(response, url)) return true
   if (mediaTypeOf(response).endsWith('json'))
     return loggedOutJsonPatterns.some(pattern => pattern.test(text))
-  // A hotel's page is a login too, but no hotel can answer over HTTPS.
+  // A captive portal looks like a login page too, but cannot answer for the site over HTTPS.
   const isOfSite = response.ok && response.url.startsWith('https:')
   return isOfSite && loginPagePatterns.some(pattern => pattern.test(text))
 }

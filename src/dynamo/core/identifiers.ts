@@ -21,8 +21,8 @@ export type Actor = Branded<'Actor'>
 /**
  * One write request, however often it is sent: the writer's replica id, 4 bytes that tell its
  * requests apart, and the CRC-32 of the value, 16 bytes as 32 hexadecimal digits. So a caller who
- * retries a request with another value makes another write ({@link requestOf}). `request-names.ts`
- * makes such an id of one that a caller has chosen.
+ * retries a request with another value makes another write ({@link requestOf}). A caller may also
+ * choose its own name for a request, which `request-names.ts` turns into this form.
  */
 export type RequestId = Branded<'RequestId'>
 
@@ -77,7 +77,8 @@ export function requestOf(request: RequestId, value: Uint8Array | undefined): Re
 }
 
 /**
- * `join` makes a flat string. A concatenated one is several times slower to encode and to look up.
+ * Appends a 32-bit number as 8 hexadecimal digits. It uses `join` and not `+`, because the engine
+ * stores the result of `+` in two pieces, which is several times slower to encode and look up.
  */
 function withHexWord(start: string, word: number): string {
   return [start, wordAsHex(word)].join('')

@@ -3,8 +3,10 @@
  * Each leaves its encrypted changes at a relay, in batches called *segments*, and fetches those of
  * the others.
  *
- * One group's mailbox at one relay: a list of immutable, encrypted segments. A member uses it over
- * HTTP, and the relay implements it on a bucket. `docs/design/dynamo.md` has the format.
+ * This interface is one group's mailbox at one relay. Its segments never change. The *listing* is
+ * the list of their names, and a member names the listing that it knows by a hash, `knownDigest`. A
+ * member uses it over HTTP, and the relay implements it on a bucket. `docs/design/dynamo.md` has
+ * the format.
  *
  * Each call rejects with `ERR_MAILBOX` if the relay is away, refuses, or makes no progress. The
  * error has `details.isUnreachable` if the relay itself has not answered.
@@ -16,7 +18,11 @@ export interface MailboxPort {
   wait(knownDigest: string, signal: AbortSignal): Promise<void>
   /** `undefined` for a segment that is gone. */
   read(name: string, signal?: AbortSignal): Promise<Uint8Array | undefined>
-  /** A compare-and-swap on the listing. After a rejection, the segment may still have been stored. */
+  /**
+   * Adds a segment, as a compare-and-swap: the segment's header names the listing that its writer
+   * knew, and the relay stores the segment only if that listing is still current. If the promise
+   * rejects, the segment may have been stored all the same.
+   */
   append(segment: Uint8Array, signal?: AbortSignal): Promise<AppendResult>
   /** The relay's date at its last answer, in milliseconds since 1970. 0 if it has told none. */
   relayWallMs(): number
@@ -27,8 +33,8 @@ export interface RemoteMailbox extends MailboxPort {
   /** With `resume`, it resolves to the segment's bytes from that offset. */
   read(name: string, signal?: AbortSignal, resume?: ResumedRead): Promise<Uint8Array | undefined>
   /**
-   * Calls the listener only after it has returned. A relay counts a socket for `'waiting'` against
-   * its limit of long polls.
+   * Opens a WebSocket to the relay. The listener is never called before `openSocket` has returned.
+   * A socket with the purpose `'waiting'` counts towards the relay's limit of long polls.
    */
   openSocket(listener: SocketListener, purpose?: 'waiting'): MailboxSocket
 }
@@ -57,7 +63,10 @@ export type AppendResult =
   | { readonly status: 'conflict' }
   | {
       readonly status: 'full'
-      /** By how much the mailbox may still grow. It is negative while the reserve is in use. */
+      /**
+       * By how much the mailbox may still grow. It can be negative, because a write that will free
+       * space may exceed the quota a little.
+       */
       readonly freeBytes: number
       /** Names the quota, for people. */
       readonly message: string

@@ -21,7 +21,7 @@ interface CallDependencies {
   readonly awaitBackup: () => Promise<void> | undefined
   /**
    * Queues the sign-out of the matching session, for a server that reaches no majority now. The
-   * session is removed as soon as it does (`sign-outs.ts`).
+   * session is removed as soon as the server reaches a majority again (`sign-outs.ts`).
    */
   readonly signOutLater: (where: Where) => Promise<void>
 }

@@ -30,8 +30,8 @@ export type Schema = ReadonlyMap<string, Table>
 export const userTable = 'user'
 
 /**
- * The schema that the command line uses, which lacks the app's options. The app builds its further
- * indexes itself.
+ * The schema that the command line uses. A command does not have the app's options for Better Auth,
+ * so it knows only these tables and indexes. The app builds any further indexes itself.
  */
 export const basicSchema: Schema = new Map<string, Table>([
   [userTable, { indexes: [{ fields: ['email'], isUnique: true }], references: [] }],

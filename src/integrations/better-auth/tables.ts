@@ -94,7 +94,9 @@ export class Tables {
     for await (const stored of this.#candidates(table, where)) {
       if (stored === undefined || !matches(stored.row, where)) continue
       const { row, needsUser } = stored
-      // A server that is cut off only queues a sign-out, so the session's row is still there.
+      // `isLocal` means that this server is cut off from the others, and reads only its own
+      // replica. It cannot remove a session's row then, and only queues the sign-out. So the queue
+      // is checked.
       const mayBeSignedOut = table === 'session' && this.#store.isLocal === true
       if (mayBeSignedOut && (await isSignedOut(this.#store, row.id))) continue
       // The password of an unfinished sign-up stays hidden until its user exists (`signUp`).
@@ -265,8 +267,8 @@ export class Tables {
     await this.#indexesOf(table).built()
     const rounds: Round[] = []
     const cleanUpRounds = async (): Promise<void> => {
-      // No round has changed anything, but Paxos may have left a promise in the key of a row that
-      // does not exist. The fence deletes such a key.
+      // No round has changed anything. But the first phase of Paxos may have stored its ballot
+      // under the key of a row that does not exist. The fence deletes such a key.
       if (rounds.length === 0) await this.#register(table, id, 'removal').fence()
       for (const { intent, deleteIntent } of rounds)
         await this.#cleanUp(intent, onCascade).then(deleteIntent)

@@ -18,7 +18,8 @@ export function sendBeforeStop(peer: Peer): void {
   hookedPeers.add(peer)
   addBeforeStopHook(peer, options => {
     if (peer.sync().snapshot() === 'on the server') return undefined
-    // A peer that has ended by other means has no outbox to ask.
+    // If the peer has already ended for another reason, `outbox()` rejects, and nothing can be
+    // sent.
     return awaitSent(peer, options).catch(() => {})
   })
 }
@@ -53,6 +54,7 @@ async function awaitSent(
     await pause(realEnvironment, checkEveryMs)
     unsent = await writesOf(peer)
   }
+  // A `'held'` write has reached other peers, although no durable one, and gets no warning.
   const writes = unsent.filter(({ state }) => state !== 'held').length
   if (writes > 0)
     logger.warn('the peer stops with writes of a table that no server has: see peer.outbox()', {

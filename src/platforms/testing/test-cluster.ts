@@ -67,7 +67,7 @@ const cluster = 'test'
  * from a busy machine.
  */
 const peerOptions = { storage: 'memory', partitions: 64, timeoutMs: 60_000 } as const
-/** How long a peer's `stop` waits for running work, such as an action. */
+/** How long a peer's `stop` waits for the app's running work, such as an action. */
 const bindingsMsMax = 2000
 const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
 
@@ -140,8 +140,9 @@ export async function testCluster(): Promise<TestCluster> {
     },
     stop: async () => {
       isStopped = true
-      // Stopping the link, which is the peer's inner handle, skips the wait for running work, whose
-      // results go with the data anyway. A start that has failed has already told its caller.
+      // This stops each engine link directly, and not by `peer.stop()`, which would wait for
+      // running actions. Their results would be lost with the data anyway. A start that has failed
+      // has no engine, and has already told its caller.
       const stop = async (starting: Promise<EngineLink>): Promise<void> =>
         (await starting.catch(() => undefined))?.stop()
       // The devices go first, so that none of them sees its server fail.

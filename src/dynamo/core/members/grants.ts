@@ -81,6 +81,10 @@ export function keepsReading(before: readonly Grant[], after: readonly Grant[]):
     )
 }
 
+/**
+ * True if a grant has a *label*, which tells the app's validator who the holder is. Writes under
+ * such a ticket must be validated, so a server without a validator takes none.
+ */
 export function hasLabels(grants: readonly Grant[]): boolean {
   return indexOf(grants).hasLabels
 }

@@ -35,8 +35,9 @@ export interface RingHealth {
   /** Durable owners of a partition. */
   readonly durableOwners: Spread
   /**
-   * Partitions with two owners in one zone, or where N is enough for all zones, without an owner in
-   * one of them.
+   * The number of partitions whose owners are badly spread over the *zones*, such as data centres.
+   * With more zones than owners, that is two owners in one zone. If N is enough for all zones, it
+   * is a zone without an owner.
    */
   readonly zoneViolations: number
   /** Largest load of a member for its weight, divided by the mean: 1 is perfectly even. */
@@ -111,8 +112,13 @@ function orphansOf(rings: readonly [Ring, Ring], lost: ReadonlySet<PeerId>): num
 }
 
 /**
- * Returns a lower bound for the copies that move. Any ring must create all copies of newcomers, and
- * all copies that the remaining members lack.
+ * Returns a lower bound for the copies that must move, however the ring places them. It is the
+ * larger of two counts:
+ *
+ * - What members must gain: the whole share of each newcomer, and the growth of each member whose
+ *   weight has changed.
+ * - What must find a new owner: the copies that members with a changed weight give up, and those
+ *   that the new ring has beyond what its members held before, as when a member has left.
  */
 function fewestCopies(before: Ring, after: Ring): number {
   // `loadIn` counts the copies that the members of `memberRing` own in `ring`.

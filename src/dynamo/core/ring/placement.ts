@@ -1,7 +1,8 @@
 /**
  * The table of each partition's owners while the ring is being computed (`ring.ts`). Peers are
  * named by their index. The table checks the three placement rules: the owners of a partition are
- * distinct, no zone has too many of them, and no peer owns more than its capacity.
+ * distinct, no *zone* (a failure domain, such as a data centre) has too many of them, and no peer
+ * owns more than its *capacity*, the number of partitions that it may take.
  */
 
 import { isSpread, type Zones } from './zones.ts'
@@ -17,7 +18,7 @@ export interface Placeable {
   readonly zones: Zones
 }
 
-/** How many owners partitions should have after a round of placing them. */
+/** The table is filled in several rounds. This is the goal of one round, for every partition. */
 export interface Places {
   /** Owners of a partition. */
   readonly owners: number
@@ -79,8 +80,10 @@ export class Placement {
   }
 
   /**
-   * True while the partition has too few owners, and a zone could still take one. If the zones have
-   * fewer places than `owners`, the partition is done once it has filled all of those places.
+   * True while the partition has too few owners, and a zone could still take one. Say that the goal
+   * is three owners with one in each zone, but there are only two zones. The partition is then done
+   * for this round once both zones have an owner. A second owner in one zone is *surplus*, and does
+   * not make up for the other zone.
    */
   lacks(partition: number, { owners, perZone, zones }: Places): boolean {
     const count = this.count(partition)

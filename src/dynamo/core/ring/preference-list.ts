@@ -1,18 +1,20 @@
 /**
- * Preference lists (the paper, section 4.3). Each peer has a pseudo-random *distance* from each
- * partition, which is that of the nearest of its *tokens* (`token.ts`). A partition's *walk* is all
- * peers in the order of that distance.
+ * Computes the order in which peers are considered for a partition, from which come its owners and
+ * its preference list (the paper, section 4.3).
  *
- * The ring takes its owners from the front of this walk, within the peers' capacities; the
- * preference list of a partition is its owners followed by everybody else in walk order. A request
- * that cannot reach an owner goes to the next in the list, so that all coordinators with the same
- * view pick the same fallback.
+ * Each peer has pseudo-random points on the ring, its *tokens* (`token.ts`). A peer's *distance*
+ * from a partition is that of its nearest token. A partition's *walk* is all peers, nearest first.
  *
- * The first few places of every walk are cached, the rest is computed when asked for: a ring of
- * 1,000 peers looks at about N places of each.
+ * The ring takes a partition's owners from the front of its walk, and skips the peers that own
+ * their full share already. The preference list is those owners, followed by all other peers in
+ * walk order. A request that cannot reach an owner goes to the next peer in that list, so all
+ * coordinators with the same view pick the same fallback.
  *
- * Peers are named by their indexes here. `seeds` gives each peer's tokens, and its *head start* is
- * a factor on its distances that makes its load follow its weight (`head-start.ts`).
+ * Only the first few peers of each walk are cached, and the rest is computed on demand. Even with
+ * 1,000 peers, the ring usually needs only about the first N.
+ *
+ * Peers are named by their indexes here. `seeds` gives each peer's tokens. A peer's *head start* is
+ * a factor on its distances, which makes its load follow its weight (`head-start.ts`).
  */
 import { membersMax, walksCachedMax } from '../limits.ts'
 import { tokenDistance, type TokenSeeds } from './token.ts'

@@ -1,16 +1,18 @@
 /**
- * Tokens: where a peer stands on the ring, as seen from each partition (the paper, section 4.2:
- * virtual nodes).
+ * Computes a peer's pseudo-random distance from each partition. The nearest peers become the
+ * partition's owners.
  *
- * A peer of weight w has w tokens. They are derived from the cluster's name and the peer id, never
- * claimed by the peer, so nobody can choose what to own except by making new identities. In the
- * paper all partitions look at one circle of tokens; then the peer behind a crowded arc is crowded
- * for many partitions in a row. Here every partition shuffles the tokens into a circle of its own
- * (weighted rendezvous hashing): a peer's distance from a partition is that of its nearest token,
- * and a peer with twice the tokens is nearest twice as often. When a peer comes or goes, no
- * distance between the others changes.
+ * A *token* is what the paper calls a virtual node (section 4.2), and a peer of weight w has w of
+ * them. They are derived from the cluster's name and the peer id. A peer cannot choose its tokens,
+ * and so cannot choose what to own, except by making new identities.
  *
- * Only 32-bit integer arithmetic, so every JavaScript engine gets the same distances.
+ * The paper puts all tokens on one circle. A token that happens to follow a long gap then gets many
+ * partitions in a row. Here the distance is a hash of the token and the partition, so each
+ * partition orders the tokens anew (weighted rendezvous hashing). A peer's distance is that of its
+ * nearest token, so a peer with twice the tokens is nearest twice as often. When a peer comes or
+ * goes, the distances of the others stay the same.
+ *
+ * It uses only 32-bit integer arithmetic, so every JavaScript engine gets the same distances.
  */
 import { Writer } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'

@@ -31,9 +31,12 @@ export interface RecordPart {
 }
 
 /**
- * The parts to send to a peer that knows `known`: none, the whole record if it fits in `bytesMax`,
- * or parts of about `bytesMax` each. Parts with values stop at about `allBytesMax` in total, but
- * there is at least one. The last part is included only if nothing else is missing.
+ * Returns the parts to send to a peer whose own record is `known`. That is none if the peer lacks
+ * nothing, the whole record if it fits in `bytesMax`, and otherwise parts of about `bytesMax` each.
+ *
+ * One call returns about `allBytesMax` of values at most, but at least one part. If that leaves
+ * values out, it also leaves out the last part, the record without values, which the peer could not
+ * accept yet.
  */
 export function missingParts(
   record: StoredRecord,
@@ -43,7 +46,9 @@ export function missingParts(
 ): readonly RecordPart[] {
   if (mergeRecords(known, record) === known) return []
   if (sizeOf(record.siblings) <= bytesMax) return [{ record, hasValues: true }]
-  // Where both records have different values under one dot, the peer still needs the winning one.
+  // A dot should name one value, but a faulty peer can give two values the same dot. All replicas
+  // then keep the value that `compareValues` ranks higher. If that is the value here, it must be
+  // sent, although the peer's context covers its dot already.
   const winners = new Set(
     rivalsOf(record, known).flatMap(([mine, theirs]) =>
       compareValues(mine, theirs) > 0 ? [mine.dot] : []

@@ -1,19 +1,18 @@
 /**
- * Lets an operator end a client's present ticket before it expires, for example because its user
- * has lost access to a team. Every peer runs this. A member enforces the cutoffs, and a client
- * learns here that it needs a new ticket.
+ * Lets an operator end a client's present *ticket*, its signed access token, before that expires.
+ * Say that Ben is removed from a team, while his ticket still grants that team's data.
  *
- * A *cutoff* is an operator's signed statement that the tickets which a client was issued until
- * then no longer count. The client is told, and has a grace period to present a new ticket. So the
- * app's server can change a device's grants, in either direction, without locking it out.
+ * The operator signs a *cutoff*: the tickets that were issued to the client `peer` up to `atMs` no
+ * longer count. Ben's device is told, and has a grace period to present a new ticket. So the app's
+ * server can give a device fewer grants, or more, without locking it out. The cutoff is kept until
+ * `untilMs`, when the tickets that it ends have expired anyway.
  *
- * Cutoffs have their own list, message, rows and signing prefix. So they do not count towards the
- * limit on revocations, and no release can mistake one for a revocation. A cutoff is forgotten when
- * the tickets that it ends have expired anyway.
+ * Every peer runs this. A member enforces the cutoffs, and a client learns here that it needs a new
+ * ticket. `SignedList` stores the cutoffs, and spreads them among the members.
  *
- * A *ticket* is a client's signed access token. A cutoff ends the tickets that were issued to
- * `peer` up to `atMs`, and is kept until `untilMs`. `SignedList` stores the cutoffs, and spreads
- * them among the members.
+ * A *revocation*, in contrast, shuts a peer out for good. Cutoffs have their own list, message,
+ * rows and signing prefix. So they do not count towards the limit on revocations, and no release
+ * can mistake a cutoff for a revocation.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -28,8 +27,9 @@ import { parts as wireParts, type Cutoff, type MessageOf } from '../wire/message
 import { SignedList, type SignedListOptions, type SignedListDependencies } from './signed-list.ts'
 
 /**
- * A cutoff is kept until a full hour (`untilMs`). So members whose clocks differ a little disagree
- * about their lists only for a moment in each hour.
+ * A cutoff's `untilMs` is always on the hour. Members whose clocks differ a little forget a cutoff
+ * at different moments, and their lists differ in between. This way that happens only once in each
+ * hour.
  */
 export const hourMs = 3_600_000
 /** When a client that has not shown a new ticket is told again. */
@@ -89,9 +89,11 @@ export class Cutoffs extends Machine<CutoffsDependencies> {
   }
 
   /**
-   * Ends the tickets of all clients at this peer alone, and without a grace period. It covers the
-   * tickets that were issued up to `atMs`, but that time is capped at the present. Otherwise, after
-   * the clock was set back, the tickets that are issued from now on would be ended too.
+   * Ends the tickets of all clients, at this peer alone and without a grace period. A server calls
+   * this after a restore from a backup, since older tickets may grant what the restored data does
+   * not. It covers the tickets that were issued up to `atMs`, but that time is capped at the
+   * present. Otherwise, after the clock was set back, the tickets that are issued from now on would
+   * be ended too.
    */
   endAllUntil(atMs: number): void {
     const { gate } = this.dependencies
@@ -147,7 +149,10 @@ export function cutoffBytes(cluster: string, { peer, atMs, untilMs }: Payload): 
   return encodeUtf8(JSON.stringify(['dynamesh cutoff 1', cluster, peer, atMs, untilMs]))
 }
 
-/** The older cutoff goes first. Its end, and then its peer, break a tie. */
+/**
+ * Orders cutoffs by `atMs`, then `untilMs`, then peer id. A full list forgets the first one, and of
+ * two cutoffs for one client, the later one replaces the earlier.
+ */
 function isForgottenBefore(a: Payload, b: Payload): boolean {
   if (a.atMs !== b.atMs) return a.atMs < b.atMs
   if (a.untilMs !== b.untilMs) return a.untilMs < b.untilMs

@@ -34,9 +34,10 @@ import type { Membership } from '../membership/membership.ts'
 import { ticketsOf } from '../wire/messages.ts'
 
 /**
- * `clockCheck` is the longest time between two checks of the wall clock, and `renewal` the least
- * time between two new tickets of a peer. This peer sends its own new ticket again after each of
- * the `repeats`.
+ * - `clockCheck`: the longest time between two checks for expired tickets. A timer until the expiry
+ *   would not do, because the wall clock can jump.
+ * - `renewal`: a peer's new ticket is ignored if its last one was checked less than this long ago.
+ * - `repeats`: the delays after which this peer sends its own new ticket again.
  */
 const gateMs = { clockCheck: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
 
@@ -185,9 +186,11 @@ export class Gate extends Machine<GateDependencies> {
   }
 
   /**
-   * Whether a checked member record may enter the view. A revoked peer stays evicted, and only an
-   * operator evicts any other durable member. A record about this peer itself enters, unless this
-   * peer is a client, so that it can refute the record with a newer one.
+   * Decides whether a member record, whose signature has been checked, may enter the view. A
+   * revoked peer can only be recorded as gone. Only an operator may evict a durable member.
+   *
+   * A member accepts any record about itself, even one that says it is evicted, so that it can
+   * refute that record with a newer one. A client is in no view, and accepts none about itself.
    */
   accepts(record: MemberRecord): boolean {
     const { self, revocations, membership } = this.dependencies

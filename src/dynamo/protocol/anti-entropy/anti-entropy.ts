@@ -38,7 +38,7 @@ export const antiEntropyMs = {
   between: 500,
   /** Pause after a comparison that could not list all differences. */
   soon: 500,
-  /** How long a difference must last. */
+  /** The pause before the second comparison, which shows whether a difference has lasted. */
   again: 2000
 } as const
 
@@ -53,7 +53,10 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
   readonly #random = this.dependencies.random.fork('anti-entropy')
   readonly #timer = new Timer(this.io, () => this.#startNextComparison())
   readonly #comparedAtMs = new RecentMap<PeerId, number>(membersMax)
-  /** The root hash that was here when a co-owner was last found to lack nothing. */
+  /**
+   * By co-owner, this peer's own root hash when that co-owner was last found to lack nothing. While
+   * the root hash is still the same, no copy has changed here since.
+   */
   readonly #agreedRoots = new RecentMap<PeerId, MerkleHash>(membersMax)
   readonly #underway = new Set<PeerId>()
   #cachedCoOwners: { readonly ring: Ring; readonly coOwners: readonly PeerId[] } | undefined
@@ -68,8 +71,9 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     if (!admission.mayStart()) return this.#timer.after(admission.waitMs())
     const candidates = expectedAmong(routing, this.#allCoOwners())
     const coOwners = this.#withoutQuiet(candidates)
-    // Quiet co-owners still count for the pace. Otherwise the pauses would grow as one co-owner
-    // after the other becomes quiet, and the last one would wait several rounds for its turn.
+    // The pause is a round divided by the number of co-owners, and the quiet ones count too.
+    // Otherwise the pauses would grow as one co-owner after the other becomes quiet, and the last
+    // one would wait several rounds for its turn. With at most one left, the pause is a round.
     const comparisonsPerRound = coOwners.length > 1 ? candidates.length : 1
     const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / comparisonsPerRound)
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))

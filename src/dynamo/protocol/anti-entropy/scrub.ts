@@ -3,8 +3,8 @@
  * have it.
  *
  * The storage checks each row that it reads, so reading is enough; `damaged-rows.ts` repairs what
- * is found. About three rows a second cover a million keys in a week. A row that is lost on all of
- * its owners within one walk stays lost.
+ * is found. About three rows a second cover a million keys in a week. If all owners lose a row
+ * before any of their walks has reached it, no copy is left to repair it from.
  */
 import { scrubPageBytes, scrubPageRows } from '../../core/limits.ts'
 import type { ScannedRow } from '../machine/effect.ts'
@@ -15,7 +15,10 @@ import type { DamagedCopies } from './damaged-copies.ts'
 
 const pageEveryMs = 10_000
 
-/** Scrubs for ever. A client passes no `copies`. */
+/**
+ * Scrubs for ever. `copies` also looks for keys that the index lists, but whose record is gone. A
+ * client stores no replicas, and passes none.
+ */
 export function* scrub(io: Io, damaged: DamagedRows, copies?: DamagedCopies): Task {
   let after: Uint8Array | undefined
   for (;;) {

@@ -4,17 +4,18 @@
  * for expired. This file gives two results:
  *
  * - `leadMs`, the *lead*: how far this peer's wall clock is ahead of the servers'. A reader takes a
- * value for expired only when its time has come by all of these clocks. The lead is stored, for a
- * start without a network.
+ *   value for expired only when its time has come by all of these clocks. The lead is stored, for a
+ *   start without a network.
  * - `agreedMs`: the wall time that most clocks have reached. A delete cannot be undone, so timed
- * deletes go by this time, which one server with a wrong date can neither advance nor hold back.
+ *   deletes go by this time, which one server with a wrong date can neither advance nor hold back.
  *
- * A server tells its time when a connection opens. The message may be read late, as by a frozen
- * page, so it gives only bounds, as in NTP. The server read its clock before the message arrived.
- * And it read it after this peer asked, or, if this peer did not ask, after this peer started. If
- * the two bounds are far apart, the lead changes no more than they prove, and the server is asked
- * again. The server is also asked when this peer's wall clock jumps against its monotonic one,
- * because the clock was set or the device has slept.
+ * A server tells its time when a connection opens. A frozen page may read that message an hour
+ * late, and must not conclude that its own clock is an hour ahead. So a message gives only two
+ * bounds for the lead, as in NTP. The server has read its clock before the message arrived, and
+ * after this peer asked for it (or started, if it did not ask). If the bounds are far apart, the
+ * lead moves only as far as is needed to lie between them, and the server is asked again. The
+ * server is also asked when this peer's wall clock jumps against its monotonic one, because the
+ * clock was set or the device has slept.
  *
  * With full replication and no server, the clocks of the other browsers count for `agreedMs`. They
  * never change the lead, because a friend's date is no more likely to be right than this peer's.
@@ -109,6 +110,7 @@ export class ServerClocks extends Machine<{
    */
   agreedMs({ ms, wallMs }: Instant): number {
     if (this.isAlone) {
+      // A browser outside a group trusts its clock at once. Other peers wait `clockDistrustMs`.
       const isTrusted = this.#isBrowser && !this.#isBrowserOfGroup
       return isTrusted || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
@@ -250,7 +252,10 @@ export class ServerClocks extends Machine<{
     return this.#isBrowser && isFullyReplicated(this.dependencies.routing.ring())
   }
 
-  /** The members whose clocks count for `agreedMs`. An evicted browser is only away. */
+  /**
+   * The members whose clocks count for `agreedMs`. A browser that was evicted from a group is among
+   * them, because it may come back. Only one that has left is not.
+   */
   #timeSources(): readonly PeerId[] {
     const servers = this.#otherServers()
     if (servers.length > 0 || !this.#isBrowserOfGroup) return servers

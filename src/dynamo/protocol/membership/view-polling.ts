@@ -4,8 +4,8 @@
  * every round.
  *
  * Two kinds of peers are told of each change directly, and so need few comparisons. A client is
- * told by its member (`view-notifier.ts`). With full replication, the author of a change is
- * connected to every member that is online.
+ * told by the member that it is connected to (`view-notifier.ts`). With full replication, the peer
+ * that makes a change is connected to every member that is online, and tells each itself.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
@@ -38,7 +38,8 @@ export class ViewPolling extends Machine<ViewPollingDependencies> {
     if (!membership.knowsMembers) return true
     if (!gate.isClient)
       return !this.#isQuietFullReplica() || this.#isDue(fullReplicaMs.compareEvery)
-    // A member sends its changes only to the clients that are connected to it.
+    // This client has no connection to the neighbour, and a member pushes its changes only to
+    // connected clients. So the client may have missed some, and compares now.
     if (neighbourhood.needsDialling(neighbour)) return true
     return this.#isDue(compareEveryMs)
   }

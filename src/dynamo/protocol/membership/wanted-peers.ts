@@ -2,11 +2,11 @@
  * Chooses the *neighbours*, to which a peer stays connected. All other members are *distant*, and
  * are dialled on demand.
  *
- * In a small cluster every member is a neighbour. Beyond the limit there are three kinds.
- * Co-owners, which share a partition with this peer, exchange data with it all the time. The two
- * adjacent members in the sorted list keep the cluster connected. Pseudo-random members, for which
- * the hash of both peer ids is low, spread gossip in a few hops over a logarithmic number of
- * connections.
+ * In a small cluster every member is a neighbour. With more members than `neighboursMax`, a peer
+ * chooses three kinds, and a tab also the servers that relay for it. Co-owners, which share a
+ * partition with this peer, exchange data with it all the time. The two adjacent members in the
+ * sorted list keep the cluster connected. Pseudo-random members, for which the hash of both peer
+ * ids is low, spread gossip in a few hops over a logarithmic number of connections.
  *
  * The hash is symmetric, so peers with the same view choose each other. If Ada's list is cut off at
  * the limit before Ben, he still has her in his, and keeps the connection open. The hash does not

@@ -34,7 +34,10 @@ export interface LinkDependencies extends HostDependencies {
 export interface LinkHolder {
   readonly room: Uint8Array
   readonly visitorTable: VisitorTable
-  /** True for a host, which wants only the visitors whose leases are at the other host. */
+  /**
+   * True if the holder hosts the room itself. It then wants only the visitors who hold their leases
+   * at the other host, and not those whom the other host has merely heard of.
+   */
   readonly isHost: boolean
   /** The sessions to publish and renew at the host. */
   sessionsToPublish(): readonly Stay[]
@@ -93,6 +96,8 @@ export class RoomLink extends Machine<LinkDependencies> {
     this.#renewal.stop()
     this.#sendTimer.stop()
     this.dependencies.rpc.forget(this.#id)
+    // This host's visitors stay in the table for a moment, so that they do not flicker while the
+    // next subscription brings them again.
     this.#holder.visitorTable.fade(this.#source)
   }
 
@@ -105,11 +110,12 @@ export class RoomLink extends Machine<LinkDependencies> {
     else if (to > this.#version) this.#applyChanges(changes, base === 0, to)
   }
 
-  /** The next renewal tries again. */
+  /** Called when a message could not be sent. Nothing is to do: the next renewal tries again. */
   unsent(): void {}
 
   #answered(status: VisitStatus, hostVersion: number): void {
     this.#unansweredRenewals = 0
+    // The host has forgotten this subscription, so a new one begins with an empty copy.
     if (status === 'not-owner') {
       this.#resubscribe()
       return this.renew()

@@ -4,8 +4,9 @@
  * the entry point for all rooms of a peer. Nothing is stored, and no quorum is asked.
  *
  * A room lives in the memory of a *host*, which is the first owner of its key that can be reached
- * (`hosts.ts`). Visitors hold leases there (`visited-room.ts`, `room-link.ts`). Renewals end at the
- * host, and only changes go out to everybody (`hosted-room.ts`, `room-readers.ts`).
+ * (`hosts.ts`). Visitors hold leases there (`visited-room.ts`, `room-link.ts`). The host passes no
+ * renewal of a lease on. It sends everybody only the changes, such as a moved cursor
+ * (`hosted-room.ts`, `room-readers.ts`).
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -22,9 +23,9 @@ export class Rooms extends Machine<VisitedDependencies> {
   }
 
   /**
-   * Enters a visitor of this peer, or changes it. Its tab repeats this each second, or the visitor
-   * is forgotten. `changed` is called when {@link stateOf} may give something new, and must not
-   * call back at once.
+   * Adds a visitor of this peer to a room, or updates that visitor's state. The visitor's tab must
+   * repeat this call each second, or the visitor is forgotten. `changed` is called when {@link
+   * stateOf} may give something new. It must not call into this class synchronously.
    */
   show(room: Uint8Array, stay: Stay, changed: () => void): void {
     const name = toMapKey(room)

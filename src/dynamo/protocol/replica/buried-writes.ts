@@ -41,14 +41,16 @@ export function withoutBuried(record: StoredRecord, graves: readonly StoredRecor
 }
 
 /**
- * Returns the part of a received record that a replica stores. If all its writes are buried, the
- * result is their tombstone. The tombstone then reaches the sender like any delete, even a sender
- * that knows no graves, and is reaped again.
+ * Returns the part of a received record that a replica stores, which is the record without its
+ * buried values. If nothing is left then, the result is the tombstone from the grave. That
+ * tombstone reaches the sender like any delete, even a sender that keeps no graves, and is later
+ * reaped again.
  *
- * The buried values are never stored beside that tombstone. The reason is a write that was retried,
- * and so got a second dot. The tombstone's context does not cover that dot, so the tombstone only
- * hides the value, by its request id. If both travelled on together, a replica that has just reaped
- * the tombstone would drop the tombstone again, and keep the value, which would then be visible.
+ * The buried values are never stored beside the tombstone. Say that Ada's put of "red" was retried,
+ * and so got a second dot, which the tombstone's context does not cover. A merge would keep that
+ * "red", and the tombstone would only hide it, by its request id. If both went on to Ben, who has
+ * just reaped the tombstone, he would drop the tombstone again and keep "red", which would then be
+ * visible.
  */
 export function storablePartOf(
   record: StoredRecord,

@@ -281,9 +281,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   }
 
   /**
-   * The limit that `record` would exceed in place of `row`, if any. The last part of each limit is
-   * a reserve, of which one sender gets only a share. `reserves.take` charges the growth to the
-   * sender's share, and returns false if there is no space (`reserves.ts`).
+   * The limit that `record` would exceed in place of `row`, if any. Close to a limit, one sender
+   * may use only a share of the space that is left (the *reserve*), so that it cannot take all of
+   * that space from the others. `reserves.take` charges the growth to the sender's share, and
+   * returns false if there is no space (`reserves.ts`).
    */
   #exceededLimit(
     source: Source,
@@ -362,6 +363,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     write: PutCall,
     listener: MintListener
   ): PutOutcome {
+    // A key without a row may just have lost its tombstone to reaping. The context of that
+    // tombstone is remembered for a while, and then stands in for the copy.
     const copy = row?.record ?? this.dependencies.reaped.contextOf(write.key) ?? emptyRecord
     const next = this.#nextEpochAndCounter(row, copy.context, usedDots(write.seen, graves))
     if (next === undefined) return 'wait'
@@ -439,6 +442,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     )
   }
 
+  /** A client's id contains a hash of its peer id, so that owners can check who made a dot. */
   #mintingIdFrom(random: ReplicaId): ReplicaId {
     return this.dependencies.gate.isClient
       ? clientMintingId(this.dependencies.self, random)
@@ -523,12 +527,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   ): RowChange | 'wait' {
     const { hints, lacks, then = [] } = listener
     const copy = row?.record ?? this.dependencies.reaped.contextOf(key) ?? emptyRecord
+    // This reports an incoming value that differs from the one stored here under the same dot.
     this.dependencies.equivocations.check(source, key, copy, incoming)
     const merged = mergeHeld(copy, this.#lengthened(incoming, copy))
     if (merged === undefined) {
       lacks?.(copy)
       return { row }
     }
+    // A retry at another coordinator gives a write a second dot. If this peer remembers that the
+    // write was overwritten under its first dot, the duplicate must not come back as a sibling.
     const record = withoutDuplicates(copy, merged, ({ request }) => {
       const previous = this.superseded.get(key, request)
       return previous?.request === request && covers(copy.context, previous.dot)

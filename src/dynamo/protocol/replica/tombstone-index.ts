@@ -80,6 +80,7 @@ export function tombstoneOperations(
   if (oldExpiryMs !== undefined && oldExpiryMs !== newExpiryMs)
     operations.push({ type: 'delete', key: tombstoneKey(oldExpiryMs, key, prefixes.expiry) })
   if (newExpiryMs !== undefined)
+    // `expiryMark` is a flag row, which tells the next start that some values may expire.
     operations.push(expiryMark, {
       type: 'put',
       key: tombstoneKey(newExpiryMs, key, prefixes.expiry),

@@ -13,7 +13,10 @@ import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
 import { isAtHand, toldWhole, withValues } from '../../core/versions/record-values.ts'
 import { valueKey } from '../machine/storage-layout.ts'
 
-/** Keys of a copy's value rows, in order. For code that reads the storage directly. */
+/**
+ * The storage keys of a record's value rows, in the order of its siblings. This is for code that
+ * reads the storage directly, and then passes the values to {@link withStoredValues}.
+ */
 export function valueRowsOf(key: Uint8Array, record: StoredRecord): readonly Uint8Array[] {
   return record.siblings.flatMap(sibling => (isAtHand(sibling) ? [] : [valueKey(key, sibling.dot)]))
 }

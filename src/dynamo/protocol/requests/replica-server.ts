@@ -3,9 +3,9 @@
  * coordinated here.
  *
  * Each public method handles one message: `fetch` a read, `replicate` a copy from a coordinator,
- * `coordinate` a forwarded put, and `expectStray` the notice of an abandoned attempt
- * (`stray-puts.ts`). A read's reply says `hasGaps` if this owner has not received all copies of the
- * partition.
+ * `coordinate` a forwarded put, and `expectStray` the warning of a *stray*. That is an attempt of a
+ * put which its caller has stopped waiting for, and which may still arrive (`stray-puts.ts`). A
+ * read's reply says `hasGaps` if this owner has not received all copies of the partition.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -178,6 +178,10 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     )
   }
 
+  /**
+   * Remembers the request for longer than usual, so that the late attempt is not taken for a new
+   * write. The first time, it warns the other owners too, whom the caller may not reach.
+   */
   expectStray(stray: MessageOf<'stray-put'>): void {
     if (this.dependencies.operations.superseded.pin(stray.key, stray.request))
       announceStray(this.dependencies, stray)
@@ -195,9 +199,11 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : rights.itemsMax(from, put.key)
+    // A caller that has another owner to ask says how long it would wait for the disk here.
     const isTooSlow = put.patienceMs > 0 && replica.diskWaitMs > put.patienceMs
-    // A hedge is a second copy of a put that another coordinator has too. If the app validates or
-    // records the write, or its list has an item limit, each of the two would count it.
+    // A *hedge* is a put that its caller has also sent to another coordinator. If the app validates
+    // or records the write, or its list has an item limit, both coordinators would count the one
+    // write. So such a hedge is declined.
     const couldCountTwice =
       put.isHedge && (itemsMax !== undefined || checked.concernsApplication(grants, put.key))
     if (isTooSlow || couldCountTwice) return reply({ ...nothingWritten, status: 'declined' })

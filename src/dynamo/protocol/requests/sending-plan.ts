@@ -28,6 +28,7 @@ export interface SendingPlan {
 
 /** Plans a write to `partition`. Fallbacks are used only with a `sloppy` quorum. */
 export function sendingPlan(routing: Routing, partition: number, sloppy: boolean): SendingPlan {
+  // With full replication, `expectedAmong` leaves out the owners that cannot be reached.
   const owners = expectedAmong(routing, routing.ring().owners(partition))
   const others = without(owners, routing.self)
   const isFallback = others.length === owners.length
@@ -56,8 +57,10 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
   for (const owner of ownersInBoth(routing.rings(), partition))
     if (!recipients.has(owner) && owner !== routing.self && routing.isReachable(owner))
       recipients.set(owner, [])
-  // A coordinator that is a fallback, or that may discard its copies after a long absence, keeps
-  // the write only through hints. So it stores one for every owner.
+  // Normally the coordinator stores hints only for the owners that nobody stands in for. In two
+  // cases its own copy lasts only as long as a hint needs it: if it is a fallback, and if it is
+  // *closed*, and may discard its copies after a long absence. It then stores a hint for every
+  // other owner.
   const plan = { recipients, ownHints: isFallback || routing.isClosed() ? others : unreached }
   for (const owner of others)
     assert(reaches(plan, owner), 'an owner gets neither a write nor a hint')

@@ -3,8 +3,10 @@
  * Puts with a context are ordered by their vector clocks. Those without one are siblings, and
  * last-write-wins orders them by the times that their coordinators give them.
  *
- * Say that Ada coordinates the put of 1, and Ben, whose clock is behind, the put of 2. If Ben does
- * not have the 1 yet, he gives the 2 an earlier time. So the caller tells him the time to exceed.
+ * Say that a caller puts "red" and then "blue". Ada coordinates the first put, and Ben, whose clock
+ * is behind, the second. If Ben does not have "red" yet, he gives "blue" an earlier time, and "red"
+ * wins. So the caller's peer remembers the time of "red", and tells Ben to exceed it. It also
+ * remembers each key's latest *open* put, one that has not ended, for the next put to wait for.
  */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'

@@ -82,8 +82,9 @@ export class Lineage extends Machine<LineageDependencies> {
 
   /**
    * Updates the set after a ring change: a partition that this peer neither owned nor still has to
-   * hand over counts as unreceived. Call it before the transfer hears of the change, and begins a
-   * new pass.
+   * hand over counts as unreceived. Call this before `transfer` is told of the change.
+   * `transfer.mayOwe` must still answer for the old ring, and not for the pass that the change
+   * begins.
    */
   ringChanged(): void {
     const { routing, membership, transfer } = this.dependencies
@@ -146,6 +147,8 @@ export class Lineage extends Machine<LineageDependencies> {
    */
   #hasFoundOlderRing(predecessors: readonly MemberRecord[]): boolean {
     const { routing, membership } = this.dependencies
+    // `knowsMembers` turns true when the first exchange of views has ended. Only a ring change
+    // before that can be the discovery of an older ring.
     if (!this.#isNewcomer || membership.knowsMembers) return false
     return (
       routing.isJoining(routing.self) ||

@@ -12,15 +12,18 @@ export const syncedRow = rowCodec('the last sync', {
 })
 
 /**
- * An *origin* names the data set that a replica holds. This one stands in for the origin of a
- * storage that release 0.7.0 wrote, which has none. The lists of such a storage count as whole once
- * it has met another member.
+ * An *origin* names the data set that a replica holds. A new replica's origin is its own id. When
+ * it has downloaded a group's data, it adopts the origin of the replica that it copied. So two
+ * replicas with one origin need no first download from each other.
+ *
+ * A storage that release 0.7.0 wrote has no origin. It gets this one if it has ever met another
+ * member, and its lists then count as complete.
  */
 export const earlierOrigin: string = '0'.repeat(16)
 
 /**
- * `origin` names the data set that the replica holds (`first-sync.ts`). `atMs` is the wall time of
- * the last finished sync, or 0.
+ * `atMs` is the wall time of the last finished sync, or 0. `isFounder` is true if this device has
+ * created the group, and so had nothing to download.
  */
 export interface Synced {
   readonly origin: string
@@ -37,8 +40,8 @@ export function hasBeenWhole({ origin, atMs, isFounder }: Synced): boolean {
 export type DirtyBits = Readonly<Record<'members' | 'servers' | 'mailbox', boolean>>
 
 /**
- * Decodes the row, which has a byte for each bit. An empty row was damaged, so all its bits count
- * as set.
+ * Decodes the row, which has one byte for each of the three flags. Without a row, no flag is set.
+ * An empty row stands for one that was damaged, so all flags count as set.
  */
 export function dirtyBitsOf(row: Uint8Array | undefined): DirtyBits {
   const isSet = (index: number): boolean => row !== undefined && row[index] !== 0

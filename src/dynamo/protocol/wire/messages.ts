@@ -853,13 +853,18 @@ export type PutCall = Omit<
 > & {
   readonly timeToExceed?: number
   readonly author?: Uint8Array | undefined
-  /** For a put of a backlog: the coordinator that keeps its order, and what that is told. */
+  /**
+   * Set for a put that must stay in order with others of its sender. `via` is the coordinator that
+   * keeps that order, and it is sent `turn` and `after`.
+   */
   readonly order?:
     | ({ readonly via: PeerId } & Pick<MessageOf<'forward-put'>, 'turn' | 'after'>)
     | undefined
   /**
-   * When this peer may not coordinate the write itself, because that would give it a second dot. It
-   * is set by a caller that keeps the write and tries again, and is not sent.
+   * Forbids this peer to coordinate the write itself, which could give the write a second dot. With
+   * `'once-forwarded'`, that holds once another coordinator may have got the write. With `'ever'`,
+   * it holds from the start, because the write was sent before. A caller that keeps the write and
+   * tries again sets this field. It does not go on the wire.
    */
   readonly notHere?: 'once-forwarded' | 'ever' | undefined
 }

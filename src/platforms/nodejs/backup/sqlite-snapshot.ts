@@ -1,12 +1,13 @@
 /**
- * The snapshot of a SQLite database that is in use, for `dynamesh backup` and the continuous backup.
- * A plain copy of such a database can be torn.
+ * The snapshot of a SQLite database that is in use, for `dynamesh backup` and the continuous
+ * backup. A plain copy of such a database can be torn.
  *
- * With a write-ahead log, SQLite's online backup disturbs no writer. Without one, even its shortest
- * read makes a write fail with "database is locked". So such a file is copied without a lock, and
- * the copy counts only if nothing was written meanwhile. If SQLite cannot read the file, because it
- * is encrypted, its logs are copied with it. The result is what a crash would leave, from which
- * SQLite recovers.
+ * If the database has a write-ahead log, SQLite's online backup disturbs no writer, and is used.
+ * Without that log, even a short read lock can make a write of the app fail with "database is
+ * locked". So a database without the log is copied as a plain file, without a lock, and the copy
+ * counts only if nothing was written meanwhile. If SQLite cannot read the file, because it is
+ * encrypted, its logs are copied with it. The result is what a crash would leave, from which SQLite
+ * recovers.
  */
 
 /** The files that SQLite keeps beside a database. */

@@ -66,7 +66,10 @@ import type { ListNames, TopReport } from './ring-tools.ts'
 interface ControlRequest {
   readonly head?: Plain
   readonly bytes?: Uint8Array
-  /** A body in place of the frame. Its one option is the last part of the path. */
+  /**
+   * A stream that is sent in place of the frame. Such a request has no `head`, so its one option
+   * travels as the last part of the URL's path, as in `/v1/import/skip`.
+   */
   readonly upload?: { readonly body: AsyncIterable<Uint8Array>; readonly option: string }
 }
 
@@ -227,6 +230,8 @@ export const calls = {
       ),
     answer: lines<RepairProgress>()
   }),
+  // A compaction takes long, and has no result. Its answer is one empty page, because the format
+  // `pages` can still carry an error after `slow` has sent the HTTP status.
   compact: call({
     request: noArguments,
     async *serve({ peer, signal }) {

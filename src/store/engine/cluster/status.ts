@@ -33,6 +33,7 @@ export interface Unsent {
   readonly newKeys: number
   /** In byte order. */
   keysIn(listing: CheckedListing): readonly Uint8Array[]
+  /** Returns the replica's record of the key, with the key's unsent writes applied to it. */
   onTop(key: Uint8Array, stored: StoredRecord): StoredRecord
 }
 
@@ -137,7 +138,11 @@ export function plannerOf({ ringPeer, options, storage }: Run): PlanDependencies
   return { ringPeer, cluster: options.cluster, bytes: storage.status().bytes }
 }
 
-/** The keys in this peer's replica and those with unsent writes, in byte order. */
+/**
+ * Yields the keys in this peer's replica and those with unsent writes, in byte order. `ofReplica`
+ * reads the replica, and merges the keys of the unsent writes into its order. Without it, only the
+ * unsent writes are listed.
+ */
 export async function* keysOf(
   run: Run,
   unsent: Unsent,

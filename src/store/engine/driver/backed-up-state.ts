@@ -1,6 +1,7 @@
 /**
- * Restores the revocations and the graves of a backup. The protocol then replicates both to the
- * other members.
+ * Restores two things that a backup has beside its records: the graves, and the *revocations*,
+ * which are signed statements that shut a peer out of the cluster for good. The protocol then
+ * replicates both to the other members.
  *
  * A *grave* is the record that outlasts a garbage-collected tombstone. A write that it covers is
  * *buried*: it is dropped wherever it turns up, so that a deleted value is not resurrected.
@@ -84,6 +85,8 @@ export async function runTask<Result>(
     (call, failed) => {
       const done = (result: Result): void => {
         results.push(result)
+        // This effect ends the pending call. Its outcome is only a placeholder, since the task's
+        // result is passed in `results`.
         ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
       }
       driver.begin(() => spawn(task, done), failed)

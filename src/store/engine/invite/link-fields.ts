@@ -16,8 +16,10 @@ export function linkWith(page: string | URL, fields: Field[]): string {
 }
 
 /**
- * True for the link of a personal invitation, also if its end is cut off. An app's own links may have
- * a token in a field `invitation` too, so only a whole secret beside a relay counts.
+ * True for the link of a personal invitation, even if its later fields are cut off. Such a link has
+ * a field `invitation` in place of the group's `secret`. An app's own links may have a field of
+ * that name too. So the link counts only if that field has 64 hexadecimal digits, and the link also
+ * names a relay.
  */
 export function isInvitationLink(link: string | URL): boolean {
   const fields = fieldsOf(apartFromRoute(fragmentOf(link)))
@@ -38,7 +40,8 @@ export function fragmentOf(link: string | URL): string {
 
 /**
  * Undoes what mail programs do to a link: they wrap it, and write `&` as HTML does. A browser shows
- * a pasted line break as `%20`. The fields in `spaced` keep their spaces, which may be their own.
+ * a pasted line break as `%20`. So white space is removed, except in the fields that `spaced`
+ * names, whose values may really contain spaces.
  */
 export function fieldsOf(fragment: string, spaced: readonly string[] = []): URLSearchParams {
   const fields = fragment

@@ -1,8 +1,9 @@
 /**
  * Shows a group's rows on a device that has no database yet, before the peer's code has loaded.
  * They come from the *mailbox*, the encrypted copy of the group's data at a relay, whose *listing*
- * names its *segments* (`store/mailbox/README.md`). The mailbox takes the place of the database in
- * the tab's early reads (`early-reads.ts`), and edits wait among the tab's open calls, as on any
+ * names its *segments* (`store/mailbox/README.md`). On a later visit, a tab answers its first reads
+ * straight from the database (`early-reads.ts`). Here the same code reads from the downloaded
+ * segments instead. An edit that the user makes meanwhile waits until the peer runs, as on any
  * other visit.
  *
  * No row on the screen disappears or gets an older value when the peer takes over, because the peer
@@ -40,6 +41,7 @@ export interface FirstVisitDependencies {
 export class FirstVisit {
   /** `undefined` if there is nothing to show before the peer runs. It never rejects. */
   readonly reads: Promise<EarlyReads | undefined>
+  /** The seed of the key pair and the replica id that the peer will start with. */
   readonly #identity: NewIdentity
   readonly #cluster: string
   readonly #segments: Handover['segments'] = new Map()
@@ -50,7 +52,7 @@ export class FirstVisit {
     const { random } = page
     this.#cluster = options.cluster
     this.#identity = { seed: random.bytes(32), replica: toHex(random.bytes(8)) as ReplicaId }
-    // The peer meets the same problem in its own download, and reports it.
+    // A failure is ignored here. The peer downloads the mailbox too, and reports what fails then.
     this.reads = this.#read(page, options, tools).catch(() => undefined)
   }
 
@@ -61,11 +63,12 @@ export class FirstVisit {
    */
   handOver(cluster: string = this.#cluster): Handover {
     this.#handedOver.abort()
-    // A peer of a newer invite link has another mailbox, and cannot read these segments.
+    // The group's invite link has been replaced meanwhile, so the peer starts in another cluster.
+    // That cluster has another mailbox, and the peer cannot read these segments.
     if (cluster !== this.#cluster)
       return { identity: this.#identity, segments: new Map(), shownNames: undefined }
-    // The peer gets a copy of the map. If its start fails, it is repeated, and needs all segments
-    // again.
+    // The peer gets a copy of the map, because a start that fails is repeated, and the next attempt
+    // needs all segments again.
     const segments = new Map(this.#segments)
     return { identity: this.#identity, segments, shownNames: this.#shownNames }
   }
