@@ -32,7 +32,8 @@ type WorkInputs = Readonly<Record<(typeof inputNames)[number], unknown>>
 export function workOfActions(page: ActionsOfPage): Live<PartWork> {
   const { peer, inboxKey, state, isKnown, isSaving } = page
   const writes = peer.sync()
-  // The state of a waiting action also changes when the device loses its servers.
+  // A waiting action is `'waiting for the network'` while the device reaches no server. This live
+  // value has no content, and only causes a recomputation when the members change.
   const members = live<unknown>(undefined, (set, signal) =>
     peer.addEventListener('members:changed', set, { signal })
   )

@@ -97,7 +97,7 @@ export class BackEnd implements ActionServer {
       },
       failed: failure => {
         this.#errors[failure.stage] += 1
-        // A reporter that throws must not end a queue.
+        // An `onError` that throws or rejects must not end the queue that reports the failure.
         void (async () => onError(failure))().catch(() => undefined)
       }
     }

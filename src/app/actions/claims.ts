@@ -59,9 +59,10 @@ export class Claims {
    */
   async take(claim: string, action: string): Promise<boolean> {
     const { peer, signal } = this.#dependencies
-    // A modified client can send an accepted action's id again after its decision has expired. That
-    // action still holds its claims, so its repetition would be told that it has won them.
-    // Therefore an id whose claims `keep` has stored gets none.
+    // Say that Ada's booking was accepted long ago, and its decision has expired. A modified client
+    // sends the same action id again. The seat's register still names that action, so the
+    // repetition would seem to win the seat, and be accepted a second time. Therefore an action
+    // whose claims `keep` has already stored gets no claim.
     const kept = peer.get(keptClaimsKey(action), { ...majorityOf(peer).read, signal })
     const [{ values }, isHeld] = await Promise.all([kept, this.#take(claim, action)])
     return isHeld && values.length === 0
@@ -99,8 +100,8 @@ export class Claims {
   }
 
   /**
-   * Releases a claim. The key names the holder, so that a repetition does not free the claim of a
-   * later action.
+   * Releases a claim, by writing a key that names both the claim and its holder. If this call is
+   * repeated after Ben has taken the claim from Ada, it therefore does not free his claim.
    */
   async release(claim: string, holder: string): Promise<void> {
     const { peer, signal } = this.#dependencies
@@ -124,6 +125,8 @@ export class Claims {
     const { peer, environment, signal } = this.#dependencies
     const options = { ...majorityOf(peer).read, signal }
     if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
+    // The loop below waits until the holder's claims are stored by `keep`, which settles the
+    // question, or until the holder has an answer for its device, or until the timeout.
     const at = holder.lastIndexOf(':')
     const sender = holder.slice(0, at)
     const id = holder.slice(at + 1)

@@ -23,7 +23,10 @@ import { teamsActionName } from '../keys/action-keys.ts'
 import { awaited } from '../policy/awaited.ts'
 import type { StoredAction } from './stored.ts'
 
-/** How long `send` waits for a part of the app's own, whose work may need the network. */
+/**
+ * How long the sending of an action waits for the hand-over of a part that the app has defined
+ * itself. Such a part may need the network, and so may never finish while the device is offline.
+ */
 const handOverMs = 250
 
 export class EarlierWork {
@@ -55,6 +58,8 @@ export class EarlierWork {
     await Promise.allSettled(
       Array.from(pending, async part => {
         const flushing = (async () => part.sent?.(signal))().finally(() => pending.delete(part))
+        // A document is the library's own part, and only writes into the outbox, so it gets no
+        // timeout.
         if (part.kind === 'document') return flushing
         const timer = new AbortController()
         await Promise.race([flushing, pause(this.#environment, handOverMs, timer.signal)]).finally(

@@ -74,13 +74,13 @@ export class Steps {
   }
 
   /**
-   * True if a run that has failed has had an effect before its failure. A completed step is an
-   * effect, unless it is read-only.
+   * True if this run, which has failed, has changed something before its failure. A completed step
+   * counts as a change, unless the app has marked it as read-only.
    *
    * `once` only hands out a request id, with which the app makes a write itself. This class never
-   * learns the outcome of that write, and counts it as done. There is one exception. If no step has
-   * failed, the run has failed outside the steps, perhaps because that very write was rejected. One
-   * call of `once` is then not counted.
+   * learns the outcome of that write, and so counts it as a change. But if no step has failed, the
+   * error came from the app's own code, perhaps from that very write. In that case one call of
+   * `once` is assumed to have written nothing.
    */
   get isPartlyDone(): boolean {
     const { completed, failed } = this.tasks.outcomes
@@ -193,7 +193,8 @@ export class Steps {
     unrecorded.delete(key)
     if (utf8Bytes(record) > keptPayloadBytesMax) this.#options.largeRecords?.add(key)
     if (justCompleted !== undefined) return justCompleted.result
-    // This is a replay. The original result, if this process still has it, lacks nothing.
+    // This is a replay. A record may hold only a part of the step's result, so the original result
+    // is preferred if this process still has it.
     const cached = results.get(key)
     return cached?.isTrueFor(record)
       ? cached.result
@@ -215,7 +216,11 @@ export class Steps {
     return { record, result }
   }
 
-  /** The run fails also if the app catches the error, because it would go on without the result. */
+  /**
+   * Throws when the app uses a part of a replayed result that its record lacks. The error is also
+   * added to the run's tasks, so the run fails even if the app catches it. Otherwise the app would
+   * go on without the result.
+   */
   #throwMissingResult(name: string): never {
     const error = new StoreError(
       'ERR_VALUE_NOT_SERIALIZABLE',

@@ -43,11 +43,14 @@ export class Lifetime {
   report(reason: unknown): void {
     if (this.signal.aborted) return
     this.errors += 1
-    // A reporter that throws must not end a feed.
+    // An `onError` that throws or rejects must not end the task that reports the error.
     void (async () => this.#onError(reason))().catch(() => undefined)
   }
 
-  /** Runs a background task. At the end of the derivation its next wait rejects, which ends it. */
+  /**
+   * Runs a background task, and reports its error. When the derivation ends, the task's next call
+   * of `until` or `sleep` rejects, which ends the task without a report.
+   */
   spawn(task: () => Promise<unknown>): void {
     Promise.resolve()
       .then(task)

@@ -38,7 +38,11 @@ export type Outcome = 'right' | 'created' | 'repaired' | 'failed' | 'refused'
 /** The latest attempts to give a row one value. `wanted` and `accepted` are digests of values. */
 interface Attempts {
   readonly wanted: string
-  /** What counts as right instead, because the list does not take the wanted value as it is. */
+  /**
+   * The digest of a stored value that counts as right although it is not the wanted one. It is set
+   * if the wanted value reads back differently (`#put`), or can never be written
+   * (`#onWriteFailure`).
+   */
   accepted?: string
   /** How often this value has been written in a short time. */
   count: number
@@ -49,7 +53,10 @@ interface Attempts {
 }
 
 export const recentRowsMax = 16_384
-/** A row that is wrong again after this many writes has another writer. */
+/**
+ * If a row needs this many writes of one value, somebody else must be overwriting it, and that is
+ * reported.
+ */
 const flappingWrites = 4
 /** A row that has stayed right for this long begins a new count of attempts. */
 const steadyMs = 60_000

@@ -17,7 +17,9 @@ import type { ProposerDependencies } from '../agree/paxos.ts'
 import { digestOf, shardOf } from './stored.ts'
 
 interface ShardState {
-  /** The digest of the back ends among which this one divides the shards. */
+  /**
+   * The digest of this back end's view: the ids of the back ends among which it divides the shards.
+   */
   readonly view: string
   /** The shards that it has lost but still works on, separated by commas. */
   readonly busy: string

@@ -24,7 +24,10 @@ export class ReusedIdDetector {
     this.#dependencies = dependencies
   }
 
-  /** Never rejects: a server that refuses the reads may still take the job. */
+  /**
+   * Reports a reused id to `onError`. It never rejects, because the job's write may succeed
+   * although these reads have failed, and a warning is no reason to fail the start.
+   */
   async check(name: string, dueAt: number, job: StoredJob): Promise<void> {
     if (this.#reportedJobs.has(name)) return
     const hasConflict = await this.#hasConflict(name, dueAt, job).catch(() => false)
@@ -40,6 +43,11 @@ export class ReusedIdDetector {
     )
   }
 
+  /**
+   * True if a start with this id is waiting in the queue with another time or input, or if none is
+   * waiting and the id already has the record of a run. All starts with one id are in one *strand*,
+   * a FIFO part of the queue whose items are named `STRAND:SORT_KEY` (`stored.ts`).
+   */
   async #hasConflict(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
     const { peer } = this.#dependencies
     const strand = strandNamed('job', name, id)

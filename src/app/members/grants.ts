@@ -28,7 +28,10 @@ type Accesses = ReadonlyMap<string, Access>
  */
 const fixedGrants = 3
 
-/** How many teams a ticket holds. The grants for creating teams take the place of one team. */
+/**
+ * How many teams fit into a ticket, which has at most `grantsMax` grants. `ownGrants` is the number
+ * of grants that the app adds itself. The grants for creating teams take the place of one team.
+ */
 export function teamsMaxOf(rules: CheckedRules, ownGrants = 0): number {
   const grantsPerTeam = 1 + Math.max(0, ...[...rules.roles.values()].map(({ size }) => size))
   const otherGrants =
@@ -81,8 +84,9 @@ export function grantsFor(
   }))
   const mayFound = rules.roles.size > 0 && rules.space?.foundedMax !== 0
   if (generation !== undefined && mayFound) {
-    // This prefix ends just before the colon of the teams' ids, so it covers each team of the
-    // generation.
+    // The ids of the teams that she creates begin with the generation's prefix and a colon. `slice`
+    // cuts off the last character of the list's name, so that the grant ends just before that
+    // colon, and covers each team of the generation.
     const prefixOf = (name: string): string =>
       listOf(name, generationPrefix(user, generation)).slice(0, -1)
     scopes.unshift({ prefixOf, own: founderRole, shown: founderRole })

@@ -17,8 +17,10 @@ import { elementsOf, fieldsOf } from './untrusted-json.ts'
 
 /**
  * How long a connected device holds an action back for the answer to an earlier action that creates
- * a team. That answer may never come: if the inbox's write is refused, the next write has both
- * actions, and so would wait for its own answer.
+ * a team. The wait needs a limit. An inbox is one value with all the device's actions. Say that the
+ * write with Ada's "create team" is refused. Her next write of the inbox has both that action and
+ * "submit". It would wait for the answer to "create team", which cannot come until this very write
+ * has been sent.
  */
 const foundingMsMax = 30_000
 
@@ -47,6 +49,11 @@ function dependenciesOf({ value }: KeyValue): readonly Dependency[] {
   return dependencies
 }
 
+/**
+ * Parses one name of `waitsFor`. It is the id of an action that creates a team (prefix `founding`),
+ * a kind of work that only one tab has in memory (prefix `inTab`), or a plain kind of work, such as
+ * `'file'` for uploads.
+ */
 function dependencyOf(id: string): Dependency {
   if (id.startsWith(awaited.founding)) {
     const milestone = id.slice(awaited.founding.length)

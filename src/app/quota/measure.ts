@@ -21,8 +21,8 @@ export interface MeasureDependencies {
 }
 
 /**
- * Larger pages would survive the garbage collector's young generation, and a large team would fill
- * the old generation with them.
+ * The size of one page of the scan. A larger page would live long enough for V8 to move it to its
+ * old generation, where the pages of a large team would pile up as garbage.
  */
 const page = { limit: 128, bytesMax: 1_000_000 }
 /**
@@ -34,8 +34,9 @@ const page = { limit: 128, bytesMax: 1_000_000 }
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
 /**
- * Turns a list's name into a string. Only its collection is decoded as UTF-8: the rest may be any
- * bytes, and only its start says whose the list is.
+ * Turns a list's name into a string. The name is a collection's name, and then perhaps `:` or `/`
+ * and a scope. Only the collection's name is decoded as UTF-8. The rest may be any bytes, and
+ * becomes one character for each byte, which is enough to tell which account the list belongs to.
  */
 export const nameText = (name: Uint8Array): string => {
   const bytes = toMapKey(name)

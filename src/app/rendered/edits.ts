@@ -1,7 +1,8 @@
 /**
- * Writes on a server-rendered page whose peer may still be loading. Until it has loaded, an edit is
- * shown optimistically on the rendered rows, and is queued in memory. Then it is replayed on the
- * collection.
+ * Lets a server-rendered page edit a collection while its peer is still loading. The *rendered
+ * rows* are the entries that the server has read and sent with the page. Until the peer has loaded,
+ * an edit is shown optimistically on those rows, and is queued in memory. Once the peer is there,
+ * the queued edits are replayed on the real collection.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { CollectionReads, DataTypeCollection } from '../../store/api/collections.ts'
@@ -55,8 +56,9 @@ export function editsOn<Value>(dependencies: () => EditDependencies<Value>): Edi
 const bases = /* @__PURE__ */ new WeakMap<Rendered, { peer: object; live: Live<unknown> }>()
 
 /**
- * Returns a live value that starts from the rendered rows. While it is subscribed, an edit builds
- * on those rows, and needs no network.
+ * Returns a live query that starts from the rendered rows. While it has a subscriber, the peer
+ * knows those rows, so a replayed edit can build on them without a read from the network. All edits
+ * of the same rendered rows share one such query.
  */
 function baseOfEdits<Value>(
   collection: CollectionReads<Value>,
@@ -72,9 +74,9 @@ function baseOfEdits<Value>(
           from: boundBytes(initial.from),
           to: boundBytes(initial.to),
           reverse: initial.reverse,
-          // The live value that the screen shows takes over from this one, and must not get fewer
-          // rows than are on the screen. Those are the rendered rows, and at most one more for each
-          // queued edit.
+          // The screen's own live query later starts from the rows of this one, so this one must
+          // not have fewer rows than are on the screen. Those are the rendered rows (`writes` has
+          // one item for each), and at most one more for each queued edit.
           limit: initial.writes.length + waitingMax
         })
   bases.set(initial, { peer: collection.peer, live })
@@ -106,6 +108,8 @@ function earlyEdits<Value>(
   const update = async (
     ...[id, change, options]: Parameters<Edits<Value>['update']>
   ): Promise<unknown> => {
+    // The id is outside the range that the server has read, so there is no value to run `change`
+    // on. The edit is queued, and nothing is shown for it.
     if (!rows.knows(id))
       return queueEdit(id, undefined, collection => collection.update(id, change, options))
     const before = rows.get(id)

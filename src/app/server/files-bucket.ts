@@ -32,8 +32,9 @@ export interface FilesBucket extends FileStorage {
 }
 
 /**
- * Opens the bucket, or returns `undefined` without the variable. `backup` is the location of the
- * continuous backup. Only with one do deleted files go to the trash. Throws `ERR_OPTIONS`.
+ * Opens the bucket, or returns `undefined` if `DYNAMESH_FILES` is not set. `backup` is the location
+ * of the app's continuous backup, or empty. With such a backup, deleted files go to a *trash* in
+ * the bucket, and stay until `keepPruning` removes them. Throws `ERR_OPTIONS`.
  */
 export function filesBucketOf(variable: Variable, backup = ''): FilesBucket | undefined {
   const given = variable('DYNAMESH_FILES')

@@ -44,8 +44,9 @@ export async function storageOf(
 ): Promise<string> {
   const plain = `${cluster}-${user}`
   const ownSuffix = `@${url}`
-  // `localStorage.clear()` deletes the list of apps but leaves the databases, so they are asked
-  // too.
+  // The list of apps is in `localStorage`, and `localStorage.clear()` deletes it but leaves the
+  // databases. An app that had a suffix would then take the plain name, which belongs to another
+  // app. So an app that is not listed first looks in IndexedDB for a database with its suffix.
   const hasSuffixedDatabase =
     !appsOf(cluster).some(app => app.url === url) && (await exists(plain + ownSuffix))
   const apps = appsOf(cluster)
@@ -59,7 +60,10 @@ export async function storageOf(
   return plain + suffix
 }
 
-/** The only app of an origin leaves nothing behind after a sign-out. */
+/**
+ * Called after a sign-out. Deletes the stored list of apps if it has only this app, under the plain
+ * name. The list is not needed then, and a sign-out should leave nothing behind.
+ */
 export function forgetLoneApp(url: string, cluster: string): void {
   if (appsOf(cluster).every(app => app.url === url && app.suffix === ''))
     writeItem(keyOf(cluster), undefined)

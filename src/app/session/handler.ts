@@ -120,7 +120,8 @@ export function sessionHandlerOn<Extra>(
     const identity = await options.login(request, extra)
     const pageUser = request.headers.get(userHeader)
     if (!identity) return undefined
-    // A user that is no text is left to the checks of the caller.
+    // If the app's `login` gives a `user` that is no string, the checks below cannot run. The
+    // result is passed on as it is, and `checkedLogin` rejects it as malformed.
     if (typeof identity.user !== 'string') return identity
     const isOtherUser = pageUser !== null && pageUser !== encoded(identity.user)
     return isOtherUser || (await isErased?.(identity.user)) === true ? undefined : identity
@@ -158,9 +159,10 @@ export function sessionHandlerOn<Extra>(
       // short one.
       const allowedMs = await devices.add(user, peerId)
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
-      // The login is asked again, against this race: the grants are read, the app changes them and
-      // calls `renew`, and only then is this device recorded. That `renew` has missed this ticket,
-      // so it is handed out only if the grants are still the same.
+      // The login is asked again because of a race. Say that Ada's grants have been read above, and
+      // the app then takes one away and calls `renew`, before her device is recorded. That `renew`
+      // does not end this ticket, which still has the old grant. So the ticket is handed out only
+      // if her grants are still the same.
       identity = await checkedLogin(request, extra)
       if (rightsTextOf(identity, islandModeOf(peer).id) === signedRights) return ticket
     }
@@ -189,6 +191,8 @@ export function sessionHandlerOn<Extra>(
   return Object.assign(answering(answer, settings, { 'cache-control': 'no-store' }), {
     login: async (request: Request, extra: Extra): Promise<HttpLogin | undefined> => {
       const identity = await login(request, extra)
+      // If Ada signs out offline, her login's cookie stays valid until a page can tell the server.
+      // A second cookie marks that pending sign-out, and she then counts as logged out.
       const isGone =
         typeof identity?.user === 'string' &&
         isSigningOut(request, { cluster: peer.cluster, authority }, identity.user)
@@ -196,7 +200,7 @@ export function sessionHandlerOn<Extra>(
     },
     keepOut: (given: typeof isErased): void => void (isErased = given),
     renew: async (user: string): Promise<void> => {
-      // This refuses what cannot be a user.
+      // `senderOf` is called only for its check: it throws if `user` is no valid user name.
       senderOf(user, peer.peerId)
       await devices.endTickets(user)
     }

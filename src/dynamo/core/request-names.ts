@@ -52,6 +52,9 @@ export function folded(id: string): RequestId {
 /** The stored id of the write of `value`, or of the delete, for which a caller gave `id`. */
 export function storedRequest(id: RequestId, value: Uint8Array | undefined): RequestId {
   const unfolded = requestOf(id, value)
+  // `requestOf` overwrites the last 8 digits with the value's CRC. If that changes nothing, `id` is
+  // a stored id already. For a delete those digits are all 0, as they may be in any caller's id, so
+  // there the test proves nothing.
   const isStoredId = unfolded === id && value !== undefined
   return isStoredId || isRetryId(id) ? unfolded : requestOf(folded(id), value)
 }

@@ -104,7 +104,12 @@ export class Indexes {
     )
   }
 
-  /** The ids of all rows that can match, or `undefined` if no index serves the query. */
+  /**
+   * The ids of all rows that can match, or `undefined` if no index serves the query. A query has
+   * required conditions (`AND`), and *alternatives* (`OR`), of which one must hold. An index for
+   * the required ones is enough. Without one, each alternative needs an index, and the ids are
+   * joined.
+   */
   async idsFor(where: Where): Promise<readonly string[] | undefined> {
     const idsOfRequired = await this.#idsForAll(
       where.filter(condition => !isAlternative(condition))

@@ -1,7 +1,9 @@
 /**
- * A durable queue of the sign-outs that have found no majority. Better Auth ignores that failure,
- * clears the cookie and reports success, so nobody would try again. The machine therefore stores the
- * session's id on its own disk, and removes the session when it reaches a majority.
+ * A durable queue of the sign-outs that could not be written. Signing out removes the session's
+ * row, which needs a majority of the servers. If that fails, Better Auth still clears the cookie
+ * and reports success, so nobody would try again, and the session would stay valid. This server
+ * therefore queues the session's id, by a write that needs only one replica. It removes the session
+ * once a majority is reachable again.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -13,6 +15,7 @@ import { itemsOf, listOf, readQuorumOf, type Store } from './store.ts'
 const retryMs = 1000
 const queueOf = (store: Store): string => listOf(store, '@sign-outs')
 
+/** True if the sign-out of this session is in the queue, although its row may still exist. */
 export async function isSignedOut(store: Store, session: string): Promise<boolean> {
   return (await store.peer.get([queueOf(store), session], readQuorumOf(store))).values.length > 0
 }

@@ -69,8 +69,9 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
   readonly #list: Uint8Array
   readonly #request: RequestOptions
   /**
-   * Lock striping. A key always takes the same stripe: its calls keep their order, and a burst
-   * cannot overload the peer.
+   * Lock striping: the keys are hashed onto a fixed number of mutexes, the *stripes*. A key always
+   * takes the same stripe, so its calls keep their order. And only one call runs in each stripe, so
+   * a burst cannot overload the peer.
    */
   readonly #stripes = new KeyedMutex<number>()
   readonly #clearing = new Set<Promise<void>>()

@@ -123,6 +123,8 @@ function decide<Value>(
   chosen: number
 ): Promise<unknown> {
   const value = values[chosen]?.value
+  // An ordinary field shows one value, at index 0, and has the others as `conflicts`. Choosing the
+  // shown value only ends those conflicts, and choosing another also writes that value.
   if (conflicts !== undefined)
     return resolveConflicts(collection, id, conflicts, chosen === 0 ? {} : { value })
   // This field is a `multiValue` register, and setting it replaces all its values. If a further

@@ -71,8 +71,9 @@ export function useBackgroundSync(
   openId: string | undefined
 ): readonly UnsyncedGroup[] {
   const [unsynced, setUnsynced] = useState<readonly UnsyncedGroup[]>([])
-  // Ada may just be opening the link that replaces a group's. Her offline edits must then not go to
-  // the old link, which a removed person can read.
+  // Say that Ben was removed from a group, and the group has got a new invite link. Ada is just
+  // opening that link. A sync at this moment would send her offline edits to the old link, which
+  // Ben can still read.
   const isPaused = usePageLink() !== undefined
   useEffect(
     () => (isPaused ? undefined : keepSynced(groups, openId, setUnsynced)),
@@ -102,6 +103,8 @@ function keepSynced(
     // The user may have set the clock back.
     if (Math.abs(Date.now() - syncedAtMs) >= syncEveryMs) sync()
   }
+  // A group that is not on the screen has work left if it is still to be downloaded (`isWaiting`),
+  // or has edits to send. Edits that are *set aside*, as after a removal, are never sent by a sync.
   const isUnfinished = (group: Group): boolean =>
     group.id !== openId &&
     !group.isRemoved &&

@@ -64,6 +64,10 @@ export class SyncRun {
     })
   }
 
+  /**
+   * Follows a fixed array of scopes, or else a collection whose ids name the scopes, such as the
+   * user's teams. That collection is the *scope index*, and the scopes change with it.
+   */
   follow(scopes: Scopes): void {
     if (!('live' in scopes)) return this.#followOnly(scopes)
     this.#unsubscribeIndex = scopes.live().subscribe(names => {
@@ -169,8 +173,9 @@ export class SyncRun {
       ]
     })
     if (this.#isStarting) return
-    // One scope that cannot be read stops no other, so only the list that all rows depend on can
-    // fail the collection.
+    // If one team's list cannot be read, the rows of the other teams must still be shown. So only a
+    // list that all rows depend on can fail the collection: the scope index, or without one the
+    // collection's own list.
     const failure = failureOf(index ?? this.#lists.get(undefined)?.delivered)
     const { status } = this.#sink.collection
     if (failure !== undefined && status !== 'error')

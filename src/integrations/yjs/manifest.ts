@@ -22,8 +22,8 @@ import type { Put, Saver } from './saver.ts'
 import { emptyUpdate } from './updates.ts'
 
 /**
- * So many of the latest editions stay listed even without a record, because their first one may be
- * on its way.
+ * How many of the latest editions stay listed although the log has no record of them. The first
+ * record of such an edition may still be on its way.
  */
 const latestEditions = 64
 
@@ -56,7 +56,10 @@ export class Manifest {
     return this.#stage === 'listed'
   }
 
-  /** Called when the reader has an update. */
+  /**
+   * Called when `reader`, which watches the document's key and log, has a new state.
+   * `items.edition` is the own edition. `editions.counted` has the valid editions, or is `'all'`.
+   */
   changed(): void {
     const { items } = this.#dependencies
     const { key, editions } = this.#reader
@@ -78,7 +81,8 @@ export class Manifest {
 
   /** Lists the own edition in the key, unless it is listed, so that the `Doc`'s edits are valid. */
   ensureListed(): void {
-    // The application may have discarded the refused write.
+    // A refused write stays in the outbox until the application retries or discards it. If the
+    // refusal is no longer reported, the write may have been discarded, so the key is written anew.
     const isRefusalOver =
       this.#stage === 'refused' && this.#dependencies.failures.of('refusal') === undefined
     if (isRefusalOver || this.#stage === 'unlisted' || this.#stage === 'deleted')
@@ -86,8 +90,8 @@ export class Manifest {
   }
 
   /**
-   * Writes the key again. If somebody deletes it at the same time, this write stays, as an edit of
-   * a collection's entry does.
+   * Writes the key again, unless a first write is still on its way. If somebody deletes the key at
+   * the same time, this write is concurrent with the delete, and so keeps the document alive.
    */
   rewrite(): void {
     if (this.#stage !== 'written') this.#putOwnEdition()
@@ -124,7 +128,8 @@ export class Manifest {
       void this.#saver.put(put)
       return
     }
-    // The first write of an edition may end up beside values that this device has not seen.
+    // The first write of an edition may become a sibling of values that this device has not seen,
+    // so the key's values are merged afterwards.
     this.#stage = 'written'
     this.#merging = this.#saver
       .put(put)

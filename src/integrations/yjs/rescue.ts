@@ -1,17 +1,20 @@
 /**
- * Decides whether an open `Doc` restores text that its log has lost. The *log* is the list of a
- * document's stored updates. `edits.ts` asks when items vanish from it.
+ * Saves an open Yjs `Doc` again when a delete has raced with an edit. A document is stored as a key
+ * and a *log*, the list of its Yjs updates. `edits.ts` schedules a check here when items vanish
+ * from the log.
  *
  * Ben's `deleteDoc` removes the items of the log that he has seen. If he has seen all of Ada's
- * edits, the log ends up empty, and the note must stay deleted. If an item remains, it has an edit
- * that he has not seen. That edit wins, but it builds on the deleted text. So Ada's `Doc`, which
- * still has that text, saves all of it again.
+ * edits, the log ends up empty, and the document must stay deleted. If an item remains, it has an
+ * edit that he has not seen. That edit wins over the delete, but it builds on the deleted text, and
+ * is useless without it. So Ada's `Doc`, which still has that text, saves all of it again
+ * (`restore`).
  *
- * Each time a document is begun it gets a random *edition*, and only the updates of its present
- * editions *count* (`editions.ts`).
+ * The log may also have leftovers of an earlier document with the same key, which must cause no
+ * rescue. So each new document gets a random number, its *edition*, and tags its updates with it.
+ * An update *counts* only if the key lists its edition (`editions.ts`).
  *
  * The deletes of the items arrive one by one, so the check is debounced, and waits while the device
- * is still receiving. A check that comes too early restores a deleted note, but never loses an
+ * is still receiving. A check that comes too early restores a deleted document, but never loses an
  * edit.
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -41,7 +44,8 @@ export class Rescue {
     const { peer, environment } = this.#dependencies
     this.#unschedule()
     const group = peer.group()
-    // In a tab that does not run the peer, the state is current only while it has a subscriber.
+    // The timer below reads `isReceiving` from the group's state. In a tab that does not run the
+    // peer, that state is kept current only while it has a subscriber, hence the empty one.
     const unsubscribe = group.subscribe(() => undefined)
     const cancelTimer = environment.schedule(debounceMs, () =>
       group.snapshot().isReceiving ? this.schedule(editions) : this.flush()
@@ -57,7 +61,8 @@ export class Rescue {
   flush(): void {
     const editions = this.#scheduled?.editions
     this.#unschedule()
-    // After a failed check, the edit is reported as `ERR_DELETED` when the note is next opened.
+    // The check's error is ignored. The surviving edit is then reported as `ERR_DELETED` when the
+    // document is next opened.
     if (editions !== undefined)
       this.#checking = Promise.allSettled([this.#checking, this.#check(editions)])
   }
@@ -73,8 +78,8 @@ export class Rescue {
   }
 
   /**
-   * Reads the log anew. The reader's watch would not do: it lags, and it ends when the editor
-   * closes.
+   * Restores the document if its log still has an update that counts. The log is read anew, because
+   * the watch that feeds the `Doc` lags, and ends when the editor closes.
    */
   async #check(editions: Editions): Promise<void> {
     const { peer, log } = this.#dependencies

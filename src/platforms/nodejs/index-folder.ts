@@ -19,9 +19,10 @@ import { Mutex } from '../../store/support/mutex.ts'
 export function keepIndexesIn(storageFolder: string, peer: Peer): void {
   // An app may keep files of its own in the storage's folder, so the name must be the library's.
   const folder = join(resolve(storageFolder), 'dynamesh-indexes')
-  // It is synchronous, so that the indexes are gone when `forget` resolves.
+  // The folder is deleted synchronously, because nothing awaits an event listener, and the indexes
+  // must be gone when `peer.forget()` resolves.
   const erase = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
-  // Indexes beside a storage that has started empty are those of data which is gone.
+  // If the storage was empty at this start, any indexes in the folder describe data that is gone.
   if (peer.status().startedEmpty !== undefined) erase()
   peer.addEventListener('storage:forgotten', erase)
   hooksOf(peer).openIndexRecords = () => levelRecords(folder)

@@ -21,6 +21,8 @@
  * - An entry with neither is a second copy of the group, which the next start merges into the kept
  *   storage and then deletes. Or it is the storage of a viewer, who has a read-only link and so no
  *   edits. That one is only deleted.
+ *
+ * A *full link* is one that allows writing, as opposed to a viewer's read-only link.
  */
 import type { Invite } from '../api/invite.ts'
 import { isReadOnlySecret } from '../engine/input/read-only.ts'
@@ -125,10 +127,11 @@ function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
  * record keeps its storage, since the app may be using it.
  */
 export function afterMeeting(arriving: MovingGroup, twin: MovingGroup): readonly LeftStorage[] {
-  // A twin without a kept storage has its data in the storage that is named after its current link.
-  // That storage must be added to the list, so that it is merged. There are two exceptions. If the
-  // twin has a kept storage, `twin.movingFrom` lists that already. If the arriving group has no
-  // kept storage, it simply goes on with the twin's storage.
+  // If the twin has no kept storage, its data is in the storage that is named after its current
+  // link, and no entry lists that storage. An entry is added for it, so that it is merged into the
+  // arriving group's kept storage. None is needed if the twin has a kept storage, which
+  // `twin.movingFrom` lists. Nor is one needed if the arriving group has no kept storage, because
+  // the group then simply goes on with the twin's storage.
   const hasOwnEntry = keptStorageOf(twin) !== undefined || keptStorageOf(arriving) === undefined
   const movingFrom = [
     ...arriving.movingFrom,

@@ -52,12 +52,14 @@ export function folderStorage(folder: string): FileStorage {
     if (file === undefined) throw missingError(false)
     return streamOf(file, start, end)
   }
-  // `registerOriginal` lets the handler notice if an app wraps these calls. It then avoids the fast
-  // paths in `extended`, which would bypass the wrapper.
+  // An app may wrap these calls, for example to scan uploads for viruses. `registerOriginal`
+  // remembers the unwrapped calls, so that the files' HTTP handler can notice a wrapper. The
+  // handler then avoids the fast paths in `extended`, which would bypass it.
   return registerOriginal({
     has: async path => {
       if ((await sizeOf(path)) === undefined) return false
-      // The process that wrote the file may have died before it flushed the name.
+      // A caller takes `true` to mean that the file is safe. But the process that wrote the file
+      // may have died before it flushed the folder's entry for it, so that is flushed now.
       await syncFolder(dirname(join(root, path)))
       return true
     },

@@ -98,8 +98,9 @@ export class MerkleTrie {
   }
 
   /**
-   * Changes the hash at `position` from `before` to `after`. If only the partition's sum is in
-   * memory, `before` cannot be verified.
+   * Changes the hash at `position` from `before` to `after`, where `undefined` means no entry. A
+   * held partition knows the old hash itself, and ignores `before`. If only the partition's sum is
+   * in memory, `before` is subtracted from it unchecked, so the caller must pass the true old hash.
    */
   replace(
     position: Uint8Array,

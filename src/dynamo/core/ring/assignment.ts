@@ -48,6 +48,7 @@ export function assignOwners(
   // rest.
   if (durableOwners > 0 && durable.includes(false)) fill(placement, walk, durableOwners, durable)
   if (zones.complete.size > 0) {
+    // `zones.of` has the zone of each peer, and `takesPart` a flag for each, by the peer's index.
     const takesPart = zones.of.map(zone => zones.complete.has(zone))
     placeRound(placement, walk, { owners, perZone: 1, zones: zones.complete.size, takesPart })
   }

@@ -19,10 +19,10 @@ export const VERSION = 1
 
 export const MAC_BYTES = 16
 
-/** The key that seals the contexts of one cluster. Made once by `contextSeal`. */
+/** The HMAC key that seals the contexts of one cluster. Made once by `contextSeal`. */
 export interface ContextSeal {
   readonly cluster: string
-  /** Names cluster and secret, in 32 bits. */
+  /** A fingerprint of the cluster and its secret, in 32 bits. Each token carries it. */
   readonly tag: number
   readonly key: Uint8Array
   readonly mac: (bytes: Uint8Array) => Uint8Array
@@ -60,7 +60,9 @@ export function sealContext(
 const VERSION_BYTES: Uint8Array = Uint8Array.of(VERSION)
 
 /**
- * The key comes first, length-prefixed, so that no other split of the same bytes has the same MAC.
+ * The MAC of a token's bytes, `sealed`. It also covers `key`, the store's key that was read (not
+ * the HMAC key), so a token is valid only for that key. The key's length comes first, so that no
+ * other split of the same bytes into key and token has the same MAC.
  */
 export function macOf(seal: ContextSeal, key: Uint8Array, sealed: Uint8Array): Uint8Array {
   const length = Uint8Array.of(key.length >>> 24, key.length >>> 16, key.length >>> 8, key.length)

@@ -74,7 +74,11 @@ export function withValues(record: StoredRecord, siblings: readonly Sibling[]): 
   return isChanged ? { context: record.context, siblings: filled } : record
 }
 
-/** A record that covers only these sorted siblings and the superseded writes that they list. */
+/**
+ * Builds a record of these siblings, which must be sorted by dot. Its context covers only their own
+ * dots and the writes that they list as superseded. So merging it does not drop a concurrent
+ * sibling that was left out.
+ */
 export function siblingsAlone<Value extends ValueSize>(
   siblings: readonly Sibling<Value>[]
 ): StoredRecord<Value> {

@@ -59,20 +59,21 @@ export interface Sibling<Value extends ValueSize = ValueSize> {
   /** Hybrid time of the write (`hybrid-clock.ts`); it does not affect causality. */
   readonly wallTime: number
   /**
-   * Cluster time of the write in milliseconds (`dynamo/protocol/membership/cluster-time.ts`): how old a
-   * delete is. 0 where its peer was cut off.
+   * Cluster time of the write in milliseconds (`dynamo/protocol/membership/cluster-time.ts`). It
+   * tells when a tombstone is old enough to be reaped. It is 0 if the coordinator was cut off.
    */
   readonly clusterMs: number
   /**
-   * Wall time at which an owner deletes the value (`store/engine/driver/expiry.ts`). That delete has it
-   * too.
+   * Wall time at which an owner deletes the value (`store/engine/driver/expiry.ts`). The tombstone
+   * that the owner then writes has this field too.
    */
   readonly expiresAtMs?: number
   /** The value, or `undefined` for a tombstone: a delete. */
   readonly value: Value | undefined
   /**
-   * The writes that it superseded directly or transitively, latest first: those that
-   * `remembered-writes.ts` keeps. Made with the sibling, and never changed.
+   * The writes that this sibling has superseded, directly or transitively, latest first. The list
+   * is bounded, and `remembered-writes.ts` chooses which writes stay in it. It is made with the
+   * sibling, and never changed.
    */
   readonly superseded: readonly SupersededWrite[]
 }
@@ -137,7 +138,10 @@ export function mergeRecords<Value extends ValueSize>(
   return mergeWithin(a, b, contextActorsMax)
 }
 
-/** {@link mergeRecords}, with another limit for the actors of a context that is not long. */
+/**
+ * Like {@link mergeRecords}, but truncates the context to `actorsMax` actors. A *long* context, as
+ * full replication uses, keeps its own higher limit (`long-contexts.ts`).
+ */
 export function mergeWithin<Value extends ValueSize>(
   a: StoredRecord<Value>,
   b: StoredRecord<Value>,
@@ -199,8 +203,10 @@ function supersededByOtherRequests(siblings: readonly Sibling[]): ReadonlySet<Re
 }
 
 /**
- * Returns the first of a request's dots, with the earliest time of them all. A slow coordinator may
- * date its dot after the caller's next write.
+ * Of the siblings that one retried request has written, returns the first, with the earliest time
+ * of them all. Say that Ada's put of "a" hangs at one coordinator, succeeds at another, and she
+ * then puts "b". The slow coordinator may date its "a" after the "b", and last-write-wins must not
+ * pick "a" for that.
  */
 function withEarliestTime<Value extends ValueSize>(
   dots: readonly Sibling<Value>[]
@@ -335,8 +341,8 @@ export function isSameWrite(a: Sibling, b: Sibling): boolean {
 }
 
 /**
- * Orders the values of one dot. They differ only if a member lied, and then all peers keep the
- * highest.
+ * Orders two siblings that have the same dot. They differ only if a faulty or malicious member has
+ * sent different writes under one dot. All peers then keep the highest, and so still converge.
  */
 export function compareValues(a: Sibling, b: Sibling): number {
   if (a.request !== b.request) return a.request < b.request ? -1 : 1
@@ -348,8 +354,9 @@ export function compareValues(a: Sibling, b: Sibling): number {
 }
 
 /**
- * When all shown values have expired, if ever. Siblings expire together: readers merge them, and
- * would see an edit undone.
+ * The time at which the record expires, which is the latest expiry of its shown values. It is
+ * `undefined` if one of them never expires. Siblings expire together because readers merge them,
+ * and would see an edit undone if one sibling went before the others.
  */
 export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
   let lastMs: number | undefined

@@ -1,9 +1,13 @@
 /**
- * The last resort against resurrecting deleted values after a long absence. Normally a returning
- * peer learns the missed deletes from *graves*, the records of garbage-collected tombstones
- * (`replica/graves.ts`). But earlier releases wrote no graves, and old graves are evicted. In those
- * cases the peer drops its old copies and fetches them again. It does so only for partitions of
- * which another owner is known to have had all its copies (`vouchers.ts`).
+ * The last resort against resurrecting deleted values after a long absence. Say that Ben's server
+ * is off for a month, and Ada deletes a key meanwhile. The other owners reap its tombstone. Ben's
+ * old copy then looks like a write that they have missed, and would be spread again.
+ *
+ * Normally a returning peer learns the missed deletes from *graves*, the records of
+ * garbage-collected tombstones (`replica/graves.ts`). But earlier releases wrote no graves, and old
+ * graves are evicted. In those cases the peer drops its old copies and fetches them again. It does
+ * so only for partitions of which another owner is known to have had all its copies
+ * (`vouchers.ts`).
  *
  * Copies with a hint are kept, because an owner has yet to get them. Writes that were coordinated
  * here just before the absence are kept too: the peer may have stopped before it had replicated
@@ -38,6 +42,8 @@ export function* discard(dependencies: CompletionDependencies, extent: Extent): 
   yield* updateAll(dependencies, { prefix: prefixes.row }, keysOf, (key, row) =>
     discardCopy(dependencies, extent, key, row)
   )
+  // Until the other owners have refilled these partitions, a missing key must not count as "not
+  // found". Marking a gap ensures that.
   for (const partition of extent.partitions) dependencies.gaps.lost(partition)
 }
 

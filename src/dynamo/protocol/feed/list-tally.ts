@@ -23,7 +23,7 @@ type Copy = readonly [key: Uint8Array, record: StoredRecord | undefined]
 export interface TallyDependencies {
   readonly io: Io
   readonly replica: Pick<Replica, 'beforeOpenWrites'>
-  /** Bounds the pages of all counts that are in memory at a time. */
+  /** Shared by all tallies. It limits how many scanned pages are in memory at a time. */
   readonly scans: Semaphore
 }
 
@@ -44,8 +44,8 @@ export class ListTally {
   /** The last key that has been counted, by `toMapKey`. */
   #countedUpTo = ''
   /**
-   * Later keys that changed since the current page was asked for. The page may have either state of
-   * them.
+   * The keys after `#countedUpTo` that have changed since the scan asked for its current page, with
+   * their new records. The page may show such a key from before or after the change.
    */
   readonly #changedAhead = new Map<string, Copy>()
 

@@ -47,7 +47,7 @@ export interface CompletionDependencies extends TransferDependencies {
   readonly membership: Membership
   readonly neighbourhood: Neighbourhood
   readonly comparisonServer: ComparisonServer
-  /** The peers that this one was told to join by. */
+  /** The peers that this peer was given as its first contacts, for joining the cluster. */
   readonly entryPeers: readonly string[]
   readonly firstSync: FirstSync
   readonly lineage: Lineage
@@ -69,8 +69,9 @@ interface IncomingQuery {
   /** The rebalancing pass (`transfer.ts`) in which the copies began to be sent. */
   pass?: object
   /**
-   * This peer's *origin* at that time. That names the data set which a full replica holds, and
-   * changes when its first download ends (`../serverless/first-sync.ts`).
+   * This peer's *origin* when the copies began to be sent. An origin names the data set that a full
+   * replica holds. It changes when the replica's first download ends
+   * (`../serverless/first-sync.ts`).
    */
   origin?: string
   /**
@@ -86,6 +87,10 @@ export class Completion extends Machine<CompletionDependencies> {
   readonly #doneByMember = new Map<PeerId, string>()
   readonly #lastQuerySent = new Map<PeerId, { readonly rings: string; readonly atMs: number }>()
   readonly #pingedAtMs = new Map<PeerId, number>()
+  /**
+   * The members that this peer must query. In a large cluster those are only the members that its
+   * data may come from or go to.
+   */
   readonly #concerned = new ConcernedMembers(this.dependencies)
   readonly #timer = new Timer(this.io, () => this.#query())
   /** Set while this peer queries. */
@@ -144,6 +149,8 @@ export class Completion extends Machine<CompletionDependencies> {
         type: 'transfer-done',
         rings,
         lacking: gaps.lackedFor(peer),
+        // The last two fields are for rings without servers: the partitions that this peer has not
+        // received itself, and the origin and size of a full replica's data.
         unreceived: this.dependencies.lineage.unreceived,
         source: firstSync.told
       })
@@ -190,6 +197,9 @@ export class Completion extends Machine<CompletionDependencies> {
       this.io.send(member, {
         type: 'transfer-query',
         rings,
+        // A member begins its sending anew when `refill` changes. After a long absence this peer is
+        // *closed* for a while, and may drop its old copies. So it sends the new count only once it
+        // is open again.
         refill: routing.isClosed() ? 0 : absence.count
       })
     }
@@ -207,6 +217,12 @@ export class Completion extends Machine<CompletionDependencies> {
     if (lastMs !== undefined) detector.missed(member, lastMs)
   }
 
+  /**
+   * Calls `completed` once all reachable members have replied for the present rings. At first it
+   * also waits up to `completionMs.meet` for members that it has not met, because those may only be
+   * slow to connect. If nobody is reachable, only a joining peer that knows no other storing member
+   * is complete.
+   */
   #completeIfReady(): void {
     if (this.#beganAtMs === undefined) return
     const { routing, detector, membership } = this.dependencies

@@ -31,7 +31,8 @@ interface UnsentDependencies extends Pick<
 export class UnsentCopies extends Machine<UnsentDependencies> {
   /**
    * Yields the keys that no server has yet, which are those with a hint for each durable owner.
-   * Each comes with whether one of those owners is reachable. `scope` chooses the keys of interest.
+   * Each comes with whether one of those owners is reachable. `scope` chooses the keys of interest,
+   * and gets each key as a string.
    */
   *hinted(
     servers: readonly PeerId[],
@@ -63,9 +64,11 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
       const partition = partitionOfKey(ring, key)
       const others = otherOwners[partition] ?? []
       const hasHintFor = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
-      // The key is only here if each owner that has the partition also has a hint for it. Or else
-      // all its hints are for former owners, and have yet to be replaced. Nothing is known then of
-      // the current owners, so the key counts as only here too.
+      // `others` are the owners that have the partition. If there are none, the whole partition is
+      // counted below. Otherwise the key is only here in two cases. In the first, this peer holds a
+      // hint for each of `others`, so none of them has the key. In the second, the ring has
+      // changed, and the key's hints are all still for former owners. Nothing is known then of the
+      // current owners.
       return (
         others.length > 0 && (others.every(hasHintFor) || !ring.owners(partition).some(hasHintFor))
       )
@@ -89,8 +92,9 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
     const owners = routing.ring().owners(partition)
     const others = owners.filter(owner => owner !== self)
     const durable = others.filter(owner => routing.isDurable(owner))
-    // A peer that no longer owns the partition hands it to the owners. Once that is planned or
-    // over, an owner that is not `waiting` for it has confirmed it.
+    // A peer that no longer owns the partition transfers it to the owners. The transfer's plan
+    // lists, as `waiting`, the owners that have yet to confirm the partition. So once that plan is
+    // complete, or the transfer is over, an owner that is not listed has confirmed it.
     const isGivenAway =
       !owners.includes(self) &&
       (!transfer.isRunning || transfer.pass.isPlanned || status === 'left')

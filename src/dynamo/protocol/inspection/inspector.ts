@@ -48,14 +48,17 @@ export interface Traffic {
 export class Inspector extends Machine<
   SenderDependencies & { readonly sender: Sender; readonly quotas: Quotas }
 > {
-  /** Set while metrics are served. */
+  /**
+   * Counts the messages that this peer sends and receives. It is set only while metrics are served.
+   */
   traffic: Traffic | undefined
   readonly #hot = new HotKeys()
   #openRequests = 0
 
   received(message: Message): void {
     this.traffic?.received(message)
-    // A watch's renewal, or a request for further values, is not a new read.
+    // A `fetch` with `waitMs` only renews a watch, and one with `from` asks for further siblings of
+    // a read that was counted already. Neither is a new read.
     if (message.type === 'fetch' && message.waitMs === 0 && message.from === undefined)
       this.#hot.count(this.nowMs, message.key, 'reads')
     else if (message.type === 'fetch-range') this.#hot.count(this.nowMs, message.list, 'reads')
@@ -171,11 +174,14 @@ export class Inspector extends Machine<
     if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
     // Copies that are on their way would be found and counted again.
     const isDelivered = yield* this.#awaitDelivery(owner)
-    // A copy that the owner does not take gets a hint. If the delivery is stuck and there is no
-    // hint, the fault is at this peer, which may be unable to write hints.
+    // If the owner refuses a copy, this peer stores a hint for it. So a delivery that is stuck
+    // without any hint is not the owner's fault. This peer may be unable to write hints, and asking
+    // again would not help.
     if (!isDelivered && hints.count(owner) === 0) return { status: 'failed' }
     if (!isDelivered || !index.isComplete || !isCurrent()) return askAgain(0)
     admission.spend(partitions.length)
+    // The comparison takes and returns subtrees of the Merkle trie. A subtree has the keys whose
+    // positions begin with the `depth` bits of `prefix`, so a partition is one too.
     const asked = partitions.map(prefix => ({ depth: index.trie.partitionBits, prefix }))
     const { status, lacking, later } = yield* comparisons.compare(owner, asked)
     if (status !== 'ok' || !isCurrent()) return askAgain(0)

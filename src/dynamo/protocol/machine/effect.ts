@@ -78,7 +78,10 @@ export interface PutOutcome extends Omit<MessageOf<'put-result'>, 'type' | 'id'>
   readonly w: number
 }
 
-/** An eviction was written and sent to the other members, or an import has ended. */
+/**
+ * The outcome of a call that has no result. `evict`: an operator's order, such as an eviction or a
+ * revocation, was sent to the other members. `import`: an import of records has ended.
+ */
 export interface EvictOutcome {
   readonly kind: 'evict' | 'import'
 }
@@ -109,10 +112,10 @@ export type ProtocolEvent =
   /** A reachable owner goes on refusing the copies that it is owed. */
   | { readonly type: 'hints-refused'; readonly target: PeerId; readonly count: number }
   | { readonly type: 'revoked'; readonly peer: PeerId }
-  /** The tickets that this client was issued until then no longer count. */
+  /** An operator has ended the tickets that this client was issued up to `atMs`. */
   | { readonly type: 'cut-off'; readonly atMs: number }
   | { readonly type: 'reachability'; readonly peer: PeerId; readonly reachable: boolean }
-  /** The failure detector now checks the peer. */
+  /** A reply of this peer is late, so the failure detector checks whether it is alive. */
   | { readonly type: 'reply-overdue'; readonly peer: PeerId }
   | { readonly type: 'hint-stored'; readonly target: PeerId; readonly key: Uint8Array }
   | { readonly type: 'hint-delivered'; readonly target: PeerId; readonly key: Uint8Array }
@@ -147,6 +150,7 @@ export type ProtocolEvent =
   | { readonly type: 'storage-failed'; readonly code: string }
   /** A stored row cannot be read: it counts as lost. */
   | { readonly type: 'row-damaged'; readonly storageKey: Uint8Array }
+  /** The disk has turned out to be an older state of itself, as after a restored snapshot. */
   | { readonly type: 'rolled-back' }
   | { readonly type: 'misconduct'; readonly report: Misconduct }
   /**
@@ -154,6 +158,7 @@ export type ProtocolEvent =
    * until it is evicted.
    */
   | { readonly type: 'left'; readonly isHeard: boolean }
+  /** Adds one to the metric of this name. */
   | { readonly type: 'counted'; readonly name: string }
 
 /** The step that takes a result of the storage. */
@@ -166,8 +171,8 @@ export interface Drop {
   readonly key: Uint8Array
   readonly record: StoredRecord
   /**
-   * A `spare` copy is right, and only no longer needed here. The others are of writes that owners
-   * have deleted, or may have.
+   * `spare`: the copy is valid, and is only no longer needed on this peer. `deleted`: the owners
+   * have deleted its writes. `maybe-deleted`: they may have done so while this peer was away.
    */
   readonly cause: 'spare' | 'deleted' | 'maybe-deleted'
 }
@@ -196,7 +201,10 @@ export type Effect =
       readonly done?: () => void
       readonly fail?: Then<StorageFailure>
     }
-  /** Let the store keep what it needs of a copy. The copy stays on the disk until `done`. */
+  /**
+   * Announces that the replica is about to drop a copy, so that the store can first save what it
+   * still needs of it. The copy stays on the disk until `done` is called.
+   */
   | (Drop & { readonly kind: 'keep'; readonly done: () => void })
   /** Answer a caller of this peer. */
   | { readonly kind: 'settle'; readonly call: number; readonly outcome: CallOutcome }

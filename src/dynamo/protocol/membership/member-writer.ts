@@ -52,6 +52,7 @@ export class MemberWriter extends Machine<{ allDurable(): void }> {
   }
 }
 
+/** Returns the storage operation that writes a record. Each record object is encoded only once. */
 export function memberRow(record: MemberRecord): BatchOperation {
   const known = rows.get(record)
   if (known !== undefined) return known

@@ -1,7 +1,7 @@
 /**
- * Pushes membership changes to clients, at little cost. Clients are many, and take no part in
- * gossip. A member sends its clients the digest of its view when that has changed, and each asks
- * for what it lacks.
+ * Tells clients of membership changes, at little cost. Clients are many, and take no part in
+ * gossip. So when a member's view of the cluster has changed, the member sends its connected
+ * clients only the digest of that view. Each client then asks for what it lacks.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
@@ -10,7 +10,7 @@ import { viewDigest } from './view-exchange.ts'
 
 /** The least time between two digests to the clients. */
 const notifyEveryMs = 1000
-/** How often the same digest is sent, because a message may get lost. */
+/** How many times the digest is sent after a change, because a message may get lost. */
 const sendsPerChange = 3
 
 interface ViewNotifierDependencies {

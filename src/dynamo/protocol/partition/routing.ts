@@ -42,7 +42,8 @@ const positions: (Position | undefined)[] = [...cachedKeys]
  * keys and never changes them.
  */
 export function positionOf(key: Uint8Array): Position {
-  // The cache must not keep a large message alive, of which the key may be a view.
+  // A key may be a view into the buffer of a large message. Caching that key would keep the whole
+  // buffer in memory, so it is not cached.
   if (key.byteOffset > 0 && key.buffer.byteLength > 4096) return position(key)
   const at = crc32(key) & 511
   if (cachedKeys[at] !== key) positions[at] = position(key)
@@ -121,7 +122,8 @@ export function areUnproven(
   holdsCopies: () => boolean
 ): boolean {
   if (!mayMissWrites(routing, partition)) return false
-  // A fallback has only the writes that it has not handed over yet.
+  // The replies of fallbacks are not counted. A fallback has only the writes that it has not handed
+  // over yet, so its reply does not show that nothing newer exists.
   const owners = [routing.self, ...ownersInBoth(routing.rings(), partition)]
   const peers = replied.filter(peer => owners.includes(peer as PeerId))
   // `peers` are this browser and the owners that have replied. Two other owners are always enough.

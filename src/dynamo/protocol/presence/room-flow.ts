@@ -17,8 +17,9 @@ import type { RoomChanges } from '../wire/messages.ts'
 export const flow = { window: 16_000, acknowledged: 4000 } as const
 
 /**
- * The approximate bytes of a batch, where `said` is a participant's published state. A fixed cost
- * per batch also limits the number of small batches in flight.
+ * The approximate bytes of a batch. An entry has a participant's published state, `said`. It also
+ * has her ids, `who`, if she is new to the reader. A fixed cost per batch also limits the number of
+ * small batches in flight.
  */
 export function costOf({ entries }: RoomChanges): number {
   return entries.reduce(

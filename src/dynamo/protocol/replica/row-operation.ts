@@ -39,7 +39,11 @@ export interface RowOperation {
   readonly from: PeerId | undefined
   /** Memory that the operation holds. @default 0 */
   readonly bytes?: number
-  /** Keeps a new row in the cache, which most new rows leave at once. @default false */
+  /**
+   * Keeps a newly created row in the replica's cache. Normally such a row is dropped from the cache
+   * once it is written, so that a stream of new keys does not push out the rows in use.
+   * @default false
+   */
   readonly staysCached?: boolean
   /**
    * Computes the change from the current row, which is `undefined` if the key is not stored. It

@@ -100,7 +100,10 @@ export class HedgeTimer extends Machine<HedgeTimerDependencies> {
     const { self, health } = this.dependencies
     const waitedMs = this.nowMs - this.#sinceMs
     if (this.#state !== 'late') {
-      // Other answers change the patience, and give a new caller its first one.
+      // The patience is computed from the times of other puts, so it may have changed since the
+      // last check. A new caller has none until its first answer, and assumes `waits.replyMs`. The
+      // next check comes at twice the time waited so far at the latest, to notice a shorter
+      // patience.
       const leftMs = (health.patienceMs(this.#owners) ?? waits.replyMs) - waitedMs
       if (leftMs >= 1) return this.#checkAfter(Math.min(leftMs, waitedMs))
       // If this timer fired late, this peer itself was busy, and the answer may be waiting unread

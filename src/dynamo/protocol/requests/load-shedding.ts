@@ -37,7 +37,9 @@ const durationMs = { overloaded: 5000, recovering: 30_000 } as const
  * high point.
  */
 const timeoutShares = { put: 0.6, copy: 0.85 } as const
-/** Handoff yields for this long after a request. */
+/**
+ * For this long after a put or a copy has arrived, handoff gives way to such requests (`handoff`).
+ */
 const yieldMs = 2000
 /**
  * The pause after a batch of handoff, as a multiple of its time. So requests keep three quarters of
@@ -77,19 +79,22 @@ export class LoadShedding extends Machine<{
    */
   takes(kind: 'put' | 'copy', timeoutMs: number): boolean {
     this.#requestAtMs = this.nowMs
-    // Only an exceeded timeout that is about as long as this one, or longer, counts. So one
-    // caller's short timeout does not make the server overloaded for patient callers.
+    // Say that Ada's puts have a timeout of 1 second, and Ben's of 30. A backlog of 2 seconds
+    // exceeds hers, but is no reason to refuse his. So the server counts as overloaded for this
+    // write only if the exceeded timeout was about as long as this write's, or longer.
     const wasExceededLately =
       this.isRecovering && timeoutShares.copy * timeoutMs <= this.#exceededTimeoutMs
     const isOverloaded = wasExceededLately && this.nowMs - this.#shedAtMs < durationMs.overloaded
     if (!isOverloaded && !this.isBacklogged) return true
     const { disk } = this.dependencies.replica
-    // `openMs` is the time that the open writes need at the best recent rate. A disk that pauses
-    // with little to do, as during a snapshot, may go on at any moment.
+    // `openMs` is the time that the open writes need at the disk's best recent rate. If that is
+    // short, the write is taken however long the oldest has waited. The disk has little to do and
+    // has only paused, as during a snapshot, so it may go on at any moment.
     if (disk.openMs < timeoutShares.put * timeoutMs) return true
     // `drainMs` estimates how long the backlog takes, and `leastDrainMs` is a lower bound. The
-    // bound is used until a timeout has been exceeded, because a disk that takes three seconds for
-    // one write may commit a hundred together in the same time.
+    // estimate can be far too high: a disk that has taken three seconds for one write may commit
+    // the next hundred together in the same time. So it is trusted only once a timeout has been
+    // exceeded.
     const backlogMs = wasExceededLately ? disk.drainMs(this.nowMs) : disk.leastDrainMs(this.nowMs)
     const backlogMsMax = isOverloaded ? timeoutShares[kind] * timeoutMs : timeoutMs
     if (backlogMs < backlogMsMax) return true

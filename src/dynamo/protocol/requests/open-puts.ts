@@ -41,9 +41,13 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
    * other peer has got it, and the caller can safely go to another coordinator.
    */
   hasDiskFailed = false
+  /** The puts under way by their *name*, which is the request id followed by the key. */
   readonly #byName = new InFlightMap<string, PutCoordinator>()
 
-  /** All puts that began before this cluster time have their copies or their hints. */
+  /**
+   * The cluster time at which the oldest open put began, or the present time if none is open. Each
+   * put that began earlier has reached its owners, or has left hints for them.
+   */
   get openSinceMs(): number {
     return this.open.oldest?.startedClusterMs ?? this.dependencies.time.at(this.io.now)
   }

@@ -60,6 +60,10 @@ export class OpenReads extends Machine<ReadDependencies> {
       this.start(call, { ...read.asked, timeoutMs: Math.max(read.deadlineMs - this.nowMs, 1) })
   }
 
+  /**
+   * Called by a coordinator when it has the outcome. It goes on listening for late replies until it
+   * calls `ended`.
+   */
   answered(call: number, outcome: CallOutcome): void {
     const done = this.#internal.get(call)
     if (this.#internal.delete(call)) done?.(outcome as GetOutcome)

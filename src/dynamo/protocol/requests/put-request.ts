@@ -64,6 +64,7 @@ const mayNotDecline = 0
 
 export interface PutRequestDependencies extends ChoiceDependencies {
   readonly self: PeerId
+  /** The parts that only a peer with a replica has. `checked` coordinates a put on this peer. */
   readonly member:
     | {
         readonly coordinator: OpenPuts
@@ -78,7 +79,10 @@ export interface PutRequestDependencies extends ChoiceDependencies {
   readonly failovers: FailoverBudget
   readonly clocks: Pick<ServerClocks, 'wallMsAt' | 'refute'>
   readonly writeOrder: WriteOrder<PutRequest>
-  /** True while new puts are held back, as when a client compares gateways. */
+  /**
+   * True while new puts must wait. A client holds them while it tests whether to move to another
+   * gateway, because the move would cut off the open ones.
+   */
   readonly arePutsHeld: boolean
   readonly putTook: ((ms: number) => void) | undefined
 }
@@ -99,8 +103,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   readonly #owners: readonly PeerId[]
   readonly #startedMs = this.nowMs
   /**
-   * When the search for a coordinator began. With nobody to ask, the put waits for a second from
-   * then.
+   * When the search for a coordinator began. If no coordinator is reachable, the put waits for one
+   * until a second after this time.
    */
   #searchingSinceMs = this.nowMs
   readonly #deadlineMs: number
@@ -191,6 +195,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     const earlierCoordinator = earlier.#attempts.at(-1)?.to ?? self
     if (health.isAvoided(earlierCoordinator, this.#owners))
       return this.#alternatives().some(owner => !health.isAvoided(owner, this.#owners))
+    // The earlier put's coordinator is not avoided, but this put might still choose another one.
+    // That is checked only for a put that is still queued, and is not tied to a coordinator by
+    // `order`.
     const mayChoose = this.#state === 'queued' && this.put.order === undefined
     if (!mayChoose || earlierCoordinator === self) return false
     const chosen = this.#chooseCoordinator()
@@ -264,7 +271,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     const { routing, member } = this.dependencies
     const { order } = this.put
     if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
-    // A full replica reads only its own copies, so its writes must be there first.
+    // A full replica coordinates its own puts. It reads only its own copies, and so would not see a
+    // write that another peer has coordinated until that has come back to it.
     const chosen = isFullReplica(routing) ? this.#selfIfUntried : this.#chooseCoordinator()
     if (chosen === undefined) return this.#onNoCoordinatorLeft()
     this.#tried.add(chosen)
@@ -283,6 +291,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       this.#state = 'waiting'
       this.#onAnswer(self, answer)
     }
+    // The write must be dated later than the caller's previous put of this key, even if that put's
+    // coordinator had a clock that is ahead (`write-order.ts`).
     const timeToExceed = writeOrder.timeToExceed(this.#mapKey, this.put.seen, self)
     checked.start(
       self,
@@ -309,9 +319,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * Picks a coordinator that was not tried. `notHere` rules this peer out if another coordinator
-   * may have the write already. This peer may be cut off from that one, and would then give the
-   * write a second dot.
+   * Picks a coordinator that was not tried. A caller that keeps its write and retries it can rule
+   * this peer out by `notHere`: always (`'ever'`), or once another coordinator may have the write.
+   * This peer may be cut off from that coordinator, and would then give the write a second dot.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { notHere } = this.put
@@ -361,6 +371,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       detector.ping(to)
       return 'not yet'
     }
+    // If `to` has quickly acknowledged a later put, the ring is not overloaded, and the hedge may
+    // overdraw the budget.
     if (!hedges.take(health.hasOutrun(to, this.#startedMs))) return 'not yet'
     this.io.count('put.hedged')
     this.#tried.add(to)
@@ -426,6 +438,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     const attempt = { id, to, timer, patienceMs: this.#patienceMs(to) }
     this.#attempts.push(attempt)
     this.#lastForwardedTo = to
+    // `affinity` keeps a quick series of puts at one coordinator, so that they share disk commits.
     affinity?.forwarded(sentAtMs, this.put.key, to)
     if (this.#isTimed) health.asked(to)
     this.#timer.at(this.#deadlineMs)
@@ -498,8 +511,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * Handles the failure of a hedge. The first coordinator decides, and this owner can still be
-   * asked if that one fails.
+   * Handles the failure of a hedge. It does not end the put, whose outcome is left to the first
+   * coordinator. `to` counts as untried again, so it can be asked if that coordinator fails.
    */
   #onHedgeFailed(to: PeerId, answer: PutAnswer | undefined): void {
     this.#mayHaveWritten ||= answer !== undefined && mayHaveLeftWrite(answer)
@@ -548,8 +561,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * Handles an owner that has declined because it is slow. It has written nothing. If no other
-   * takes the put, it is asked again, and may not decline then.
+   * Handles an owner that has declined the put because it is slow, and so has written nothing. The
+   * owner counts as untried again, in case no other takes the put. After as many declines as there
+   * are owners, the put is sent with `mayNotDecline`.
    */
   #onDeclined(by: PeerId): void {
     this.dependencies.health.late(by)

@@ -27,6 +27,7 @@ export function announceStray(
   // A full replica coordinates all its own puts, so it leaves no stray at another coordinator.
   if (isFullReplica(routing)) return
   for (const owner of ownersInBoth(routing.rings(), partitionOfKey(routing.ring(), key)))
+    // `wireVersions` has the connected peers, so no owner is dialled for this message.
     if (owner === routing.self || wireVersions.has(owner))
       io.send(owner, { type: 'stray-put', key, request })
 }

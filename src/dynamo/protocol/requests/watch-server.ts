@@ -24,6 +24,7 @@ interface Watcher {
   readonly from: PeerId
   readonly partition: number
   readonly timer: Timer
+  /** The id of the watcher's latest `fetch`. A notification is sent as a reply to it. */
   id: number
   untilMs: number
   version: number
@@ -124,6 +125,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
       id,
       status: 'ok',
       record: undefined,
+      // In a notification, `hasGaps` tells the watcher that this owner may be missing writes.
       hasGaps: this.#isCutOff(watcher),
       version
     })

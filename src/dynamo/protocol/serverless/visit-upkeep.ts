@@ -11,8 +11,8 @@ import { evictIdleMembers, type IdleMembersDependencies } from './idle-members.t
 import { countTimeSinceLastVisit } from './time-between-visits.ts'
 
 /**
- * The wait before the upkeep. The user's first screen comes first, and so does what the other
- * member has yet to receive.
+ * The wait before the upkeep, so that it does not compete with drawing the user's first screen, or
+ * with sending the other member what that member still lacks.
  */
 const delayMs = 2000
 
@@ -38,8 +38,11 @@ export class VisitUpkeep extends Machine<VisitUpkeepDependencies> {
 
   *#run(): Task {
     const { io, time, reaper, routing, detector } = this.dependencies
+    // Tombstones age in cluster time, which stands still while the page is closed. So the time
+    // since the last visit is added to it first.
     yield* countTimeSinceLastVisit(io, time)
-    // An eviction changes the ring, and nothing is reaped until the members agree on the new ring.
+    // Reaping comes before evicting. An eviction changes the ring, and nothing can be reaped then
+    // until the members agree on the new ring.
     yield* reaper.sweep()
     // A peer that is alone cannot tell who has been away.
     if (routing.ring().members.some(({ peerId }) => detector.isConnected(peerId)))

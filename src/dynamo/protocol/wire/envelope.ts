@@ -16,14 +16,16 @@ const envelopeNumber = 130
 
 const fields = {
   /**
-   * `hello` opens a session and answers that; `frame` carries a message; `closed` ends a session,
-   * or says that there is none.
+   * A *session* is the virtual connection between a client and one member behind the gateway. The
+   * client opens it with a `hello`, and the member answers with a `hello`. A `frame` carries a
+   * message. `closed` ends a session, or says that there is none.
    */
   kind: word(1, ['hello', 'frame', 'closed'] as const),
   /** The other end: the receiver on the way to the gateway, and the sender on the way from it. */
   peer: needed(peer(2)),
   /** Chosen by the client at random, so that nothing of an earlier session counts for this one. */
   session: uint(3),
+  /** True on the way from a member to the client, and false on the way from the client. */
   isForClient: bool(4),
   bytes: bytes(5, frameBytesMax)
 }

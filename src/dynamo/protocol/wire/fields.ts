@@ -320,8 +320,9 @@ export function codecOf<Table extends Fields>(
 }
 
 /**
- * The same codec, for a value that goes to many peers. Its bytes are kept as long as the value is,
- * so it may have no field with `since`.
+ * Wraps a codec so that a value which goes to many peers is encoded only once. The cached bytes are
+ * the same for every receiver, whatever its wire version. So the codec must have no field with
+ * `since`, which would have to be left out for older peers.
  */
 export function encodedOnce<Value extends object>({ write, read }: Codec<Value>): Codec<Value> {
   const encoded = new WeakMap<Value, Uint8Array>()

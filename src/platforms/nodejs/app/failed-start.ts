@@ -12,7 +12,11 @@ import { printableLines } from '../../../store/support/escape.ts'
 
 const failures = new WeakSet<Error>()
 
-/** Throws `error` again. A mistake in code, the app's or ours, keeps its stack. */
+/**
+ * Throws `error` again, and marks it to be printed plainly if it goes uncaught. Only a `StoreError`
+ * other than `ERR_INTERNAL` is marked. Anything else is a bug in the app or in this library, and
+ * keeps its stack.
+ */
 export function failStart(error: unknown): never {
   if (isMainThread && isStoreError(error) && error.code !== 'ERR_INTERNAL') {
     failures.add(error)
@@ -21,6 +25,10 @@ export function failStart(error: unknown): never {
   throw error
 }
 
+/**
+ * Node.js calls this monitor just before the `uncaughtException` listeners. If the app has none,
+ * one is added at this last moment, which takes the place of the default printout.
+ */
 function onUncaught(error: Error): void {
   if (!failures.has(error) || !isStoreError(error)) return
   if (process.listenerCount('uncaughtException') > 0) return

@@ -50,7 +50,10 @@ export interface ListNames {
 }
 
 export interface RingTools {
-  /** With the kind `keys`, it gives the plain keys. */
+  /**
+   * Gives a page of the lists' names, or with the kind `keys` a page of the plain keys. `after` is
+   * the `next` of the page before.
+   */
   lists(after: string | undefined, signal: AbortSignal, kind?: NameKind): Promise<ListNames>
   compact(signal: AbortSignal): Promise<void>
   top(options: TopOptions, signal: AbortSignal): Promise<TopReport>
@@ -104,8 +107,8 @@ export function ringTools(peer: Peer): RingTools & BulkHints {
 }
 
 /**
- * Formats a key for `top`. A key that stands for a whole list, and so has no item, is shown as
- * `dynamesh keys --prefix` takes it.
+ * Formats a key for `top`. Reads of a whole list are counted under a key that has the list's name
+ * and no item. Such a key is shown as `["NAME",""]`, the form that `dynamesh keys --prefix` takes.
  */
 function keyOrListText(key: Uint8Array): string {
   // A two-part key needs an item to parse, so one byte is appended. If that byte is the whole item,

@@ -19,7 +19,7 @@ import { kindOf } from '../../support/text.ts'
 /** Default weight of a new member: that of a server. */
 const newWeightDefault = 4
 
-/** What a plan needs of a peer. A tab that does not run the peer has it too. */
+/** What a plan needs of a peer. A follower tab, which runs no peer, can supply this much too. */
 interface Planner extends Pick<RingPeer, 'self' | 'ring'> {
   readonly view: { all(): readonly (Named & Omit<RingMember, 'peerId'>)[] }
   readonly member: { readonly index: Pick<KeyIndex, 'keys' | 'isComplete' | 'sizeOf'> } | undefined
@@ -155,8 +155,8 @@ function newMember(newcomer: unknown, index: number): RingMember {
 }
 
 /**
- * Estimates the data that moves. For partitions that this peer does not own, it uses the mean of
- * its own.
+ * Estimates the data that moves. This peer knows the number of keys only for the partitions that it
+ * owns, and assumes their mean for each other partition.
  */
 function sizeOf(
   { ringPeer, bytes }: PlanDependencies,

@@ -25,9 +25,9 @@ export function heirsOf({ ringPeer }: Run): readonly PeerId[] {
 }
 
 /**
- * Begins to leave. `heirs` are the other members at the time when `leave()` was called. They are
- * passed in because that call first waits for the outbox to be sent, and they may have been evicted
- * during that wait.
+ * Begins to leave. `heirs` are the other members at the time when `leave()` was called. That call
+ * first waits for the outbox to be sent, and some of them may have been evicted during the wait.
+ * The present ring would no longer show those, so the caller passes them in.
  */
 export function depart(
   { driver, events, options, ringPeer }: Run,

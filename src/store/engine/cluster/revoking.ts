@@ -13,6 +13,7 @@ import type { ExpireTicketsResult, RevokeResult } from '../../api/access.ts'
 const replaceSecret =
   'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
 
+/** Bans the peer with this id or name. With `onlyClient` it refuses to ban a member. */
 export async function revoke(
   run: MemberRun,
   name: string,
@@ -95,6 +96,7 @@ async function published(
     (call, failed) => {
       const done = (isConfirmed: boolean): void => {
         confirmed = isConfirmed
+        // This ends the call. The outcome `evict` carries no data, and nobody looks at it here.
         ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'evict' } })
       }
       driver.begin(() => publish(done), failed)

@@ -149,11 +149,15 @@ const seedKeys = twoKeys('seed')
 const clusterKeys = twoKeys('cluster')
 
 /**
- * Loads the state of an open storage; a new one gets a key pair, a replica id and its cluster,
- * durably. A storage that lost data gets a new replica id: it might otherwise mint the same dots
- * twice. Rows that are damaged are left out: they count as lost. An empty replacement for a lost
- * storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage
- * gets its key pair restored. One of an earlier format is migrated first.
+ * Loads the state of an open storage, after migrating it if it has an earlier format. What is
+ * missing is created or repaired, and is durable when this resolves:
+ *
+ * - A new storage gets a key pair, a replica id and the description of its cluster.
+ * - A storage that has lost data gets a new replica id, since it might otherwise mint the same dots
+ *   twice. Damaged rows are left out, and count as lost.
+ * - If a running peer reopens a storage that is now empty or damaged, it passes what it still has
+ *   in memory as `remembered`. An empty storage gets that key pair and those members, so the peer
+ *   keeps its id and is a new replica. A damaged one gets its key pair restored.
  *
  * @throws `ERR_STORE_VERSION` for a later format; `ERR_QUOTA` without space for a migration;
  * `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration;
@@ -281,8 +285,9 @@ export function seedRows(seed: Uint8Array): readonly StorageOperation[] {
 }
 
 /**
- * A peer that nobody let in belongs to no cluster: it may start again with another name, and with
- * or without a secret.
+ * Deletes the rows that tie a storage to its cluster. It is for a peer that no member has admitted,
+ * as after a mistyped cluster name. That peer may then start again with another name, and with or
+ * without a secret.
  */
 export async function forgetCluster(storage: Storage): Promise<void> {
   await storage.write(
@@ -316,8 +321,8 @@ function descriptionOf({ cluster, partitions, replicas }: ClusterConfiguration):
 }
 
 /**
- * Counts up to two rows with a prefix. Shows whether any exist without waiting for the peer's own
- * count.
+ * Counts the rows with a prefix, but stops at two. That tells at once whether a storage has any,
+ * while the running peer may still be counting all of them.
  */
 export async function someRows(storage: Storage, prefix: Uint8Array): Promise<number> {
   let rows = 0
@@ -564,6 +569,7 @@ async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
     format: await formatOf(storage, formatRows),
     ticketKeys: unlessDamaged(ticketKeys),
     formerIds: formerIdsIn(unlessDamaged(formerIds)),
+    // For these two marks only the row's presence matters, so a damaged row counts as set.
     hasExpiries: expiry !== undefined,
     isFrozen: frozen !== undefined,
     unreceivedRow: unlessDamaged(unreceived),

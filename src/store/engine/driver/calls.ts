@@ -20,9 +20,11 @@ import type { BeginCall, CallSubject } from './call-subject.ts'
 import { OverloadRetries } from './overload-retries.ts'
 
 /**
- * True for a call that does not time out in the queue while other calls are being served. That
- * suits a slow phone, where the queue is long and nothing is wrong. A server sheds load instead,
- * and a `timeoutMs` that the caller has set counts from the moment of the call.
+ * True for a call whose timeout in the queue is an idle timeout: it does not run out while other
+ * calls are being served. That suits a slow phone, where the queue is long and nothing is wrong.
+ * There are two exceptions. A server (`durable`) sheds load instead. And if the caller has set
+ * `timeoutMs` itself (`named` lists the options that it gave), that counts from the moment of the
+ * call.
  */
 export function hasIdleTimeout(
   { durable }: { readonly durable: boolean },
@@ -32,8 +34,9 @@ export function hasIdleTimeout(
 }
 
 /**
- * A call, from its place in the queue to its outcome. It is a class, because after a burst V8 would
- * allocate object literals in the old generation.
+ * A call, from its place in the queue to its outcome. It is a class and no object literal, for
+ * speed. When many objects from one literal live long, as in a burst of calls, V8 allocates all
+ * later ones in its old generation, where they are costly to collect.
  */
 class PendingCall implements QueuedCall {
   readonly kind: QueuedCall['kind']
@@ -169,9 +172,10 @@ export class Calls {
       this.#queue,
       subject,
       waitedMs => {
-        // The signal has aborted, but this call's listener has not run yet. The call has just got
-        // the slot of another call with the same signal. Aborting it here would free the slot for
-        // the next such call, and so recurse through the whole queue. So the abort is deferred.
+        // Say that many queued calls share one signal, and it aborts. The first call's listener
+        // frees its slot, and the queue begins this call before this call's own listener has run.
+        // Aborting it right here would free the slot for the next such call, and so recurse through
+        // the whole queue. So the abort is deferred.
         if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
         pending.hasBegun = true
         begin(

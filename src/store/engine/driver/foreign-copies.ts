@@ -1,6 +1,7 @@
 /**
- * Imports records that come from a backup or from the cache, and not from a peer. Each is merged
- * here with a hint for every other owner, so hinted handoff delivers it.
+ * Imports records that come from a backup or from this peer's cache of earlier reads and writes,
+ * and not from another peer. Each is merged into this peer's replica, with a hint for every other
+ * owner, so that hinted handoff delivers it.
  *
  * A *grave* is the record that outlasts a garbage-collected tombstone, so that the deleted value is
  * not resurrected.

@@ -1,11 +1,12 @@
 /**
  * Encrypts (*seals*) the *hello*, the handshake message of a connection, in a cluster with a
- * secret. An attacker who listens on a member's old address learns nothing, and one who dials
- * cannot make a peer check signatures, which takes milliseconds each. While one secret replaces
- * another, a hello is sealed for both.
+ * secret. That guards against two attacks by somebody without the secret. If he takes over a
+ * member's old address and is dialled there, he cannot read the hello. If he dials a peer himself,
+ * his hello fails to decrypt, so he cannot make the peer check its signatures, which takes
+ * milliseconds each. While one secret replaces another, a hello is sealed for both.
  *
  * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305
- * of the hello, bound to the sender's peer id. 0 stands for a plain hello.
+ * of the hello, bound to the sender's peer id. If the number of keys is 0, a plain hello follows.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
@@ -22,6 +23,8 @@ const purpose = encodeUtf8('dynamesh hellos')
 /** The seal of a cluster with these keys, the newest first; none for an open one. */
 export function helloSeal(issuers: readonly Identity[], random: Random): HelloSeal {
   if (issuers.length === 0) return noSeal
+  // `issuers` are the key pairs derived from the secrets. Their signatures are deterministic, so
+  // each peer that knows a secret derives the same symmetric key here, and nobody else can.
   const keys = issuers.map(issuer => hmacSha256(issuer.sign(purpose), purpose))
   return {
     close: (self, hello) => {

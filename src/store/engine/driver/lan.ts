@@ -13,8 +13,9 @@ export function lanClusterOf(
 }
 
 /**
- * A peer that knows no member joins by those that answer on the LAN. It would otherwise found a
- * ring of its own, and answer reads from its empty storage until the two rings have merged.
+ * For a peer that knows no other member, adds the peers that answer on the LAN to the option
+ * `join`. The peer would otherwise found a ring of its own, and answer reads from its empty storage
+ * until the two rings have merged.
  */
 export async function withLanPeers(
   platform: Platform,

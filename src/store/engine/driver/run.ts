@@ -41,7 +41,10 @@ export interface Run {
   readonly driver: Driver
   readonly calls: Calls
   readonly connectivity: Connectivity
-  /** Only in a cluster with an authority. */
+  /**
+   * Holds this peer's ticket. It exists only in a cluster with an *authority*, a key that signs the
+   * peers' tickets.
+   */
   readonly tickets: TicketHolder | undefined
   /** True while the storage's data moves to a new invite link (`../disk/frozen-mark.ts`). */
   readonly isFrozen: boolean

@@ -13,7 +13,10 @@ const GROUP = `[${LETTERS}]{${groupLetters}}`
 export const CREATED_SECRET: RegExp = new RegExp(`${GROUP}(-${GROUP}){${groups - 1}}`)
 /** Enough entropy to resist brute force, even with cheap guesses. */
 const bitsMin = 90
-/** A word is guessed as a whole, whatever its length. */
+/**
+ * The fewest words that a passphrase must have. An attacker guesses whole words from a dictionary,
+ * so long words are hardly safer than short ones.
+ */
 const wordsMin = 6
 /** Rows and columns of the usual keyboards. */
 const KEYBOARD_RUNS =
@@ -41,14 +44,17 @@ export function isGeneratedSecret(secret: string): boolean {
   return GENERATED.test(secret) && !secret.endsWith('=')
 }
 
-/** The secret that a text stands for. Spaces around it do not count. */
+/**
+ * The secret that a text stands for. Spaces around it do not count. Nor does the prefix
+ * `dynamesh-exact:`, by which a user tells the command line that an odd-looking secret is meant.
+ */
 export function meantSecret(text: string): string {
   return withoutExactMark(text.trim()).trim()
 }
 
 /**
- * Why what a user gave is not taken as a secret, and what to do; `undefined` when it is taken. The
- * answer does not quote it.
+ * Checks a secret that a user has supplied. Returns a message that says why it is refused and what
+ * to do, or `undefined` if it is accepted. The message never quotes the secret.
  */
 export function secretRefusal(given: unknown): string | undefined {
   // A text of several lines is most likely the whole of a file, with comments or with an old secret

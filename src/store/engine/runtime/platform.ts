@@ -23,7 +23,7 @@ import type { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
 import type { RingPeer, RingPeerOptions } from '../../../dynamo/protocol/ring-peer.ts'
 import type { Message } from '../../../dynamo/protocol/wire/messages.ts'
 
-/** A network that can be given further addresses to join by. */
+/** A network that can be given further addresses of peers through which to join the cluster. */
 export interface JoiningNetwork extends Network {
   join(addresses: readonly string[]): void
   /** Why a peer, or an address to join by, is not reached directly. @default not known */
@@ -33,7 +33,11 @@ export interface JoiningNetwork extends Network {
    * none
    */
   relays?(): readonly RelayStatus[]
-  /** True while a relay has more peers than are connected, or has yet to answer. @default false */
+  /**
+   * True while a relay may still introduce a peer: it has yet to answer, or it knows of more peers
+   * than this one is connected to.
+   * @default false
+   */
   mayBeIntroduced?(): boolean
   /** This peer has a new ticket, so peers that refused it are dialled again at once. */
   redial?(): void
@@ -55,7 +59,10 @@ export interface NetworkSettings {
   readonly join: readonly string[]
   /** URLs of `dynamesh relay` servers, which are not members of the ring. */
   readonly relays: readonly string[]
-  /** The keys that follow from the secrets, the new one first. They name the topics at a relay. */
+  /**
+   * The key pairs that are derived from the cluster's secrets, the newest first. The topics under
+   * which members find each other at a relay are named after them.
+   */
   readonly clusterKeys: readonly Identity[]
   /** Only with the option `lan`. */
   readonly lan?: LanCluster | undefined
@@ -103,19 +110,25 @@ export interface Inspection extends Pick<RingPeerOptions, 'ringOf' | 'recordOf'>
   /** Called before an effect is performed; `false` drops it. */
   performs(effect: Effect): boolean
   /**
-   * True for a write that its peer must not serve from memory, so that reads show what the replicas
-   * hold.
+   * True for a write that its peer must not show from its own memory. A simulated read then shows
+   * only what the replicas really hold.
    */
   hides(request: RequestId): boolean
   /** Something inside the peer failed. */
   threw(error: StoreError): void
 }
 
-/** The storages of the same name that tabs with a peer of their own have, or have left behind. */
+/**
+ * Tabs normally share one peer, but a tab may also run a peer of its own, on a storage of its own.
+ * This gives access to such storages of the same name, also after their tabs have closed.
+ */
 export interface OtherTabs {
-  /** Outlives every peer. */
+  /** A clock that goes on working after any peer has stopped. */
   readonly clock: Clock
-  /** One that is still in use after `lockWaitMs` fails to open with `ERR_STORE_LOCKED`. */
+  /**
+   * Lists those storages. One that its tab still uses after `lockWaitMs` fails to open, with
+   * `ERR_STORE_LOCKED`.
+   */
   storages(lockWaitMs: number): Promise<readonly Storage[]>
   /** The platform for a further peer, on one of those storages. */
   platform(): Platform

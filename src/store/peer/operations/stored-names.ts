@@ -1,9 +1,10 @@
 /**
  * Enumerates a cluster's lists, or its plain keys, a page at a time. A plain key has *one part*,
- * whereas an item's key is `[list, item]`.
+ * whereas an item's key is `[list, item]`. A *name* is a list's name or a plain key.
  *
- * No peer knows all names, so this is a scatter-gather over the durable members, among which every
- * partition has an owner. The cost grows with the number of lists, and not with their length.
+ * No peer knows all names, so this asks all durable members and merges their answers. Every
+ * partition has an owner among those. The cost grows with the number of lists, and not with their
+ * length.
  */
 import { compareBytes, concatBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -58,6 +59,8 @@ export async function storedNames(
   const found = [...replies.values()].flatMap(({ keys }) => keys.map(({ key }) => endOfName(key)))
   const nameEnds = [...new Map(found.map(end => [toMapKey(end), end])).values()].sort(compareBytes)
   const next = endOfPage(replies, nameEnds)
+  // Names beyond the page's end are left to the next page, since some member may not have read that
+  // far.
   const complete = nameEnds.filter(end => next === undefined || compareBytes(end, next) <= 0)
   const isPastPlainKeys = next !== undefined && compareBytes(next, beforeLists) > 0
   const covered = new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member)))

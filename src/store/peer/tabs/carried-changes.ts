@@ -20,8 +20,9 @@ export function carriedChanges(
   return pulled<ListChanges>(signal, async (push, over) => {
     // `calls.run` sends this same object to each new leader, and `next` keeps its cursor current.
     const rest = { ...asked }
-    // `push` replaces a page that the reader has not taken yet, and a new leader does not know that
-    // one is waiting. So each page is pushed only after the one before it was consumed.
+    // `push` holds only one page, and would overwrite a page that the reader has not taken yet. One
+    // leader waits for the reader before it sends more, but a new leader does not know that a page
+    // is waiting. So each page is pushed only after the one before it was consumed.
     let consumed = Promise.resolve()
     const next = (page: ListChanges): Promise<void> => {
       rest.cursor = page.cursor

@@ -16,7 +16,7 @@ import type { AskedCaller } from '../service/service.ts'
 /** A copy of the state of the running peer, from which a tab answers synchronous calls. */
 export interface PeerStateCopy {
   readonly peerId: string
-  /** See `engine/disk/former-ids.ts`. */
+  /** The peer ids that this storage had before its present one (`engine/disk/former-ids.ts`). */
   readonly formerIds: readonly string[]
   readonly replicaId: string
   readonly status: PeerStatus
@@ -39,7 +39,10 @@ export interface PeerStateCopy {
 
 export interface Route {
   readonly stateCopy: PeerStateCopy
-  /** A stream gives its items to `caller.back`. May never settle if the leader goes away. */
+  /**
+   * Calls a procedure at the leader. One that streams, such as a watch, passes each item to
+   * `caller.back`. The promise may never settle if the leader goes away.
+   */
   call(name: CallName, input: readonly unknown[], caller: AskedCaller): Promise<unknown>
 }
 

@@ -44,7 +44,7 @@ export class WriteNumbers {
     const number = ++this.#last
     const [firstOpen = number] = this.#open.add(number)
     const call = { tab: this.#tab, number, firstOpen, overwrites, isRepeated: false }
-    // A signal cannot cross to another tab.
+    // The caller's `AbortSignal` is left out, because it cannot be sent to another tab.
     const answer = send({ ...request, signal: undefined, call }, () => (call.isRepeated = true))
     const ended = (): void => void this.#open.delete(number)
     answer.then(ended, ended)

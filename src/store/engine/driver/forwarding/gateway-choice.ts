@@ -71,15 +71,16 @@ export class GatewayChoice {
   /** A rival is dialled while all gateways are silent, and is dropped when that is over. */
   #updateRival(gateways: readonly PeerId[], reachable: readonly PeerId[]): void {
     const areAllSilent = gateways.length > 0 && reachable.length === 0
+    // `review` updates `#suspects` only after this call, so they still tell of the review before.
     const wereAllSilent = this.#suspects.size > 0
     if (areAllSilent) this.#rival ??= this.#nextServer(gateways)
     else if (gateways.length === 0 || wereAllSilent) this.#rival = undefined
   }
 
   /**
-   * Disconnects from the silent gateways once another gateway answers. A session with a member
-   * stays with the gateway that it was opened through, so its messages would otherwise go on being
-   * lost.
+   * Disconnects from the silent gateways once another gateway answers. The client's virtual
+   * connection to a member stays with the gateway that it was opened through. Until the silent
+   * gateway is disconnected, the messages to that member would therefore go on being lost.
    */
   #disconnectSilent(gateways: readonly PeerId[], reachable: readonly PeerId[]): void {
     const { clock, network } = this.#dependencies

@@ -5,8 +5,9 @@
  * comparison tells these cases apart, so in a *trial* the client pings a second server, the
  * *rival*, beside its gateway.
  *
- * A change of gateway ends the sessions with the members behind it, and an open put would fail over
- * to a second coordinator. So new puts wait during the comparison, and the open ones end first.
+ * A change of gateway ends the client's virtual connections to the members behind it. An open put
+ * would lose its coordinator, and be sent to a second one. So the comparison begins only when the
+ * open puts have ended, and new puts wait until it is over.
  *
  * The steps are: count slow puts, ping the gateway (`#examine`), hold new puts, and race a ping of
  * the gateway against one of the rival (`#compare`).
@@ -110,6 +111,7 @@ export class GatewayTrial {
     const move = (): void => {
       handlers.step(() => {
         ringPeer.io.count('gateway.moved')
+        // The coordinators' measured times include the old gateway's delay, so they are dropped.
         ringPeer.health.forget()
       })
       network.disconnect(gateway)

@@ -1,7 +1,11 @@
 /**
- * What the three roles of forwarding have in common. A *client* is connected to one server, its
- * *gateway*, which forwards its messages to any other *member*. Each such message is wrapped in an
- * *envelope*. `forwarding-network.ts` has the overview.
+ * The types and helpers that the parts of forwarding share. A *client* is connected to one server,
+ * its *gateway*, which forwards the client's messages to any other member. Each such message is
+ * wrapped in an *envelope*.
+ *
+ * A peer has one of two *roles*. A client sends through its gateway. A member is the gateway of its
+ * own clients, and also serves the clients of other gateways. `forwarding-network.ts` has the
+ * overview, and passes sends and envelopes to the role.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -21,18 +25,18 @@ import type { JoiningNetwork } from '../../runtime/platform.ts'
 export interface PeerHandlers extends NetworkHandlers {
   /** Like `admit`, for a hello that a gateway has forwarded. */
   admitForwarded(peer: PeerId, hello: Uint8Array): Admission
-  /** The answer to that hello. */
+  /** Returns this peer's own hello, which answers the forwarded hello of `client`. */
   helloForwarded(client: PeerId): Uint8Array
-  /** Something has come from this member that the protocol does not see. */
+  /** Reports a sign of life from this member, for traffic that never reaches the protocol. */
   heard(peer: PeerId): void
-  /** Runs a step of the protocol that may change whom it reaches. */
+  /** Runs a step of the protocol, after which other peers may count as reachable. */
   step(step: () => void): void
 }
 
 export interface ForwardingDependencies {
   /** The real network. */
   readonly network: JoiningNetwork
-  /** The peers that it is connected to. */
+  /** The peers to which this peer has a connection on the real network. */
   readonly direct: ReadonlySet<PeerId>
   readonly handlers: PeerHandlers
   readonly ringPeer: RingPeer
@@ -51,6 +55,10 @@ export interface ForwardingRole {
   disconnect(peer: PeerId): void
   want?(peers: readonly WantedPeer[]): void
   reachabilityChanged?(peer: PeerId, isReachable: boolean): void
+  /**
+   * A client dials only a few servers at a time. For a server that it has not dialled, this returns
+   * the one whose dial error is reported instead.
+   */
   standIn?(target: string): string
   stop?(): void
 }
