@@ -64,9 +64,10 @@ const writesAtOnce = 8
  * How long a device retains the write of its inbox, to send it again if the servers lose it.
  *
  * Say that Ada's action is refused, and the servers are then restored from a backup that is older
- * than the action. She gets the action and its input back only because her device sends that write
- * again. Stubs would have replaced the write, and so ended its retention. So an inbox with a
- * refused action gets no stubs within this time.
+ * than the action. Her device has retained the write that put the action into her inbox, and sends
+ * it again, so she gets the action and its input back. If stubs had superseded that write, her
+ * device would no longer retain it, and the input would be lost. So an inbox with a refused action
+ * gets no stubs within this time.
  */
 const retainedMs = tombstoneGraceMsDefault / 2
 
@@ -232,8 +233,8 @@ export class GarbageCollector {
     const isYoung = environment.wallMs() - inbox.writtenMs < retainedMs
     const mustKeepRefusals = isYoung && answered.some(({ isMoving }) => isMoving)
     const areAllAnswered = inbox.actions.every(({ id, stub }) => stub !== undefined || read.has(id))
-    // An inbox is not whole if a modified client has written more actions than a back end reads.
-    // Stubs for the first ones would then overwrite the rest.
+    // A back end reads only a limited number of actions from an inbox. If a modified client has
+    // written more, `isWhole` is false, and writing the stubs would erase the unread actions.
     const mayCompact =
       inbox.isWhole &&
       areAllAnswered &&

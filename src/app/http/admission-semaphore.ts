@@ -25,8 +25,9 @@ export class AdmissionSemaphore {
   }
 
   /**
-   * Resolves with the function that releases the permit, which may be called twice. Work that is
-   * heavier than the total enters alone. Throws `ERR_OVERLOADED` after a wait of `waitMs`.
+   * Resolves with the function that releases the permit, and does nothing if it is called again. A
+   * weight above the total, `weightMax`, counts as the total. Throws `ERR_OVERLOADED` after a wait
+   * of `waitMs`.
    */
   async enter(given: number): Promise<Release> {
     const weight = Math.min(given, this.#weightMax)

@@ -12,6 +12,9 @@
  * concurrently. Strands are hashed into *shards*, which the back ends divide among themselves.
  * `#overflow` leaves change events in the stored queue while too many are in memory. `stuckList`
  * has the strands that keep failing, and an operator's orders for them.
+ *
+ * The word *group* has two meanings here. `#shards.group` is the set of back ends. `groupOf` gives
+ * the name that all strands of one job, or of one collection, share.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { concurrentActionsMax, waitingChangesMax } from '../../dynamo/core/limits.ts'
@@ -82,10 +85,10 @@ export class Worker {
    */
   readonly #intake: Strands
   /**
-   * By strand, the last item that has passed the intake, and the servers that were read for it. The
-   * next read starts at that item, and so skips the tombstones of the events that are done. That
-   * holds only while the same servers are up, because a server that has come back may bring earlier
-   * events.
+   * For each strand, the last item that has passed the intake, and the servers that were read for
+   * it. The next read starts at that item, and so skips the tombstones of the events that are done.
+   * That holds only while the same servers are up, because a server that has come back may bring
+   * earlier events.
    */
   readonly #intakePositions = new RecentMap<string, { item: string; owners: string }>(16_384)
   /**
@@ -296,8 +299,8 @@ export class Worker {
   }
 
   #onChangeEvent(item: string): void {
-    // After a restart with a clock that is behind, new events must still sort after the queued
-    // ones.
+    // Events sort by the time in their keys. After a restart this server's clock may be behind, so
+    // `saw` advances the clock for new events to the time of each event that is queued already.
     if (!this.#loadedLists.has(queueOf(strandOf(item))))
       hooksOf(this.#dependencies.peer).capture?.saw(keyBytes(keyOf(item)))
     this.#overflow.offer(item)
@@ -336,11 +339,11 @@ export class Worker {
   }
 
   /**
-   * The intake of a strand: it *records* the first event, which means to write its history record
-   * and to pass it on to `#calls`. It does so after any earlier ones that the feed has not shown.
-   * Say Ada edits a task twice, and the server that this feed follows has missed her first edit.
-   * The hook must still get that edit first, so the strand is read from all servers. With one
-   * server and no overflow, the feed has shown all events.
+   * The intake of a strand: it *records* the strand's first event, which means to write its history
+   * record and to pass it on to `#calls`. The queue may hold earlier events that the feed has not
+   * shown, and those are recorded before it. Say Ada edits a task twice, and the server that this
+   * feed follows has missed her first edit. The hook must still get that edit first, so the strand
+   * is read from all servers. With one server and no overflow, the feed has shown all events.
    */
   async #runIntake({ items }: Strand): Promise<number | void> {
     const first = firstOf(items)

@@ -2,7 +2,7 @@
 
 /**
  * The items that the browser has refused to store. They are kept for as long as the page lives, so
- * that its next session still knows of a sign-out.
+ * that a sign-out that could not be stored is still known to the next session that this page opens.
  */
 const unstored = new Map<string, string>()
 

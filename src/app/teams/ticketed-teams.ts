@@ -1,9 +1,12 @@
 /**
  * A user's memberships, limited to those that the device's *ticket*, its signed access token,
- * grants. A new membership syncs before the ticket is renewed, and writes to that team would be
- * refused meanwhile. So this file renews the ticket first, and then shows the team or the new role.
- * A ticket also covers the teams that the user creates in her current *generation*, which is an
- * epoch number in their ids (`../model/ids.ts`).
+ * grants. Say that Ben adds Ada to a team. Her device learns of that while it still has the old
+ * ticket, so her writes to the team would be refused. So this file renews the ticket first, and
+ * then shows the team or the new role.
+ *
+ * A team that Ada creates herself needs no renewal. Its id names her and her current *generation*,
+ * a counter that is stored with her memberships (`../model/ids.ts`). Her ticket covers all team ids
+ * of that generation in advance.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { LiveEntries } from '../../store/api/collections.ts'
@@ -33,8 +36,8 @@ export interface Ticketed {
 }
 
 /**
- * The user's list is followed even without a subscriber, so that a device knows its generation when
- * it is offline.
+ * The list that stores the user's memberships and generation is watched even without a subscriber,
+ * so that a device knows its generation when it is offline.
  */
 export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Live<Ticketed> {
   const rows = userListOf(peer, user).live()

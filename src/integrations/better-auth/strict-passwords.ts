@@ -58,9 +58,10 @@ async function revokeEarlierAccess(
   if (user === null) return
   const { id, email, phoneNumber } = user
   const model = 'verification'
+  // Links such as that of a password reset are stored with the user's id as their value.
   await adapter.deleteMany({ model, where: [{ field: 'value', value: id }] })
-  // A magic link is stored as JSON with the address as it was typed, and may have a name after it.
-  // So it is matched by its beginning, without the closing brace, and in any case.
+  // A magic link is stored as JSON, with the address as it was typed and perhaps a `name` field
+  // after it. So the match is on a prefix, without the closing brace, and is case-insensitive.
   const magicLink = JSON.stringify({ type: 'magic-link', email }).slice(0, -1)
   await adapter.deleteMany({
     model,

@@ -1,9 +1,10 @@
 /**
  * React's hooks for the calls that change a group's members or its link.
  *
- * Such a call refuses if it could lose something. Ada removes Ben while a relay is down, so edits
- * that only that relay has could be lost. The hook turns the refusal into a `risk`, which her
- * dialog shows. If she runs the call again, the hook passes `force: true`.
+ * Such a call refuses if it could lose something. Say that Ada removes Ben, which moves the group
+ * to a new link. If a relay is down meanwhile, the edits that only that relay has could be left
+ * behind. The hook turns the refusal into a `risk`, which her dialog shows. If she runs the call
+ * again, the hook passes `force: true`.
  */
 import { useState } from 'react'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -101,8 +102,8 @@ export function useLinkReplacement(
   group: Group,
   peer: Peer | undefined
 ): LinkReplacement {
-  // `effect` is fixed when the dialog opens. The user becomes the group's owner by replacing its
-  // link, and the dialog's text must not change under her for that.
+  // `effect` is fixed when the dialog opens. Replacing the link makes the user an owner, so a
+  // recomputed `effect` would change the dialog's text while she still looks at it.
   const [effect] = useState(() => effectOfReplacing(group))
   const replace: Call = async ({ force }) => {
     if (effect === 'cuts off') await eraseMailbox(peer, force)

@@ -1,12 +1,13 @@
 /**
  * Loads a stored document into its Yjs `Doc`, and applies later changes. A document is stored in
- * two places: a *log*, which is a list whose *records* are Yjs updates, and a *key*. The key's
- * value lists the *editions* of the document, which tell its records from those of a deleted
- * document of the same name. A record *counts* if its edition is listed (`editions.ts`). The key's
- * own values are applied too, because release 0.1.0 saved the whole document there.
+ * two places: a *log*, which is a list whose *records* are Yjs updates, and a *key*. If Ada deletes
+ * a document and Ben creates one of the same name, the log may hold records of both. So each record
+ * belongs to an *edition*, the key lists the editions of the present document, and a record
+ * *counts* only if its edition is listed (`editions.ts`). The key's own values are applied too,
+ * because release 0.1.0 saved the whole document there.
  *
- * Both are watched, so they come from the disk while the device is offline, and include its unsent
- * edits.
+ * The log and the key are both watched, so they come from the disk while the device is offline, and
+ * include its unsent edits.
  *
  * A Yjs *client* is one `Doc` that has made edits, and its *clock* counts them. The reader
  * remembers up to which clocks it has applied edits, so that it can tell when the log has lost
@@ -167,7 +168,8 @@ export class Reader {
     )
     this.key = change
     this.keyValues = values.filter((_, index) => results[index]?.error === undefined)
-    // A key that only lists the document says nothing of its text, which is in the log.
+    // The key counts as empty if its values hold no edits. It then only lists the editions, and the
+    // text is in the log.
     const isEmpty = results.every(({ spans, error }) => spans.length === 0 && error === undefined)
     this.#shown.key = { from, isWhole: true, isEmpty }
     this.#reportUnreadable('key value', results)
@@ -195,8 +197,8 @@ export class Reader {
       if (result === undefined) fresh.push(record)
       else results.set(record.version, result)
     }
-    // The map is published before the records are applied, because an observer may edit the `Doc`
-    // when the transaction ends, and the save of that edit asks what is stored.
+    // `#recordResults` is set before the records are applied, because an observer may edit the
+    // `Doc` when the transaction ends, and the save of that edit asks what is stored.
     this.#recordResults = results
     if (fresh.length > 0)
       this.#inTransaction(() =>
@@ -268,10 +270,10 @@ export class Reader {
 
   /**
    * Loads a document of which the device has cached only a part. It may have only the key, because
-   * release 0.1.0 has cached it, or only some of the log, because the document was made offline. A
-   * watch of the missing part stays silent while the device is offline, so the document would never
-   * load. This polls with plain reads instead. When those say that nothing more can come, the
-   * cached part counts as the loaded document.
+   * it was cached by release 0.1.0, which had no log, or only some of the log, because the document
+   * was made offline. A watch of the missing part stays silent while the device is offline, so the
+   * document would never load. This polls with plain reads instead. When those say that nothing
+   * more can come, the cached part counts as the loaded document.
    */
   async #fallBackToCache(): Promise<void> {
     const { peer, key, log, environment, signal } = this.#dependencies

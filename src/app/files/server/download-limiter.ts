@@ -2,9 +2,10 @@
  * A semaphore for the open downloads of each reader. A download beyond the limit waits for a
  * permit, because a page asks for all its pictures at once, and an `<img>` never tries again.
  *
- * A program that packs an album may ask for all files before it reads the first. Its further
- * requests would then wait for permits that it never frees. So a waiting request is refused once
- * all open downloads of its reader have stalled.
+ * That wait can deadlock. Say that Ada's program zips 200 photos, and awaits all 200 responses
+ * before it reads any body. The first 128 hold her permits until they are read, and the other 72
+ * wait for those permits. So a waiting request is refused once all open downloads of its reader
+ * have *stalled*, which means that none has been read for some seconds.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { Semaphore, type Release } from '../../../store/support/semaphore.ts'

@@ -123,6 +123,7 @@ export function backupSettingsOf(
 
 interface Destination {
   readonly bucket: Bucket
+  /** Returns the options with which a command on this machine reads the same bucket. */
   readonly asOptions: () => Promise<BackupOptions>
 }
 

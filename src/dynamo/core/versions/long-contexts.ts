@@ -11,8 +11,9 @@
  * was copied or restored. Both copies would count on from the same number, and give one dot to two
  * writes.
  *
- * A long context says so itself, by a reserved dot. So whoever merges it keeps it long, without
- * knowing the cluster's options: a watch, a backup, or a program that uses `dynamesh/core`.
+ * Such a context is called *long*, and is marked as long by a reserved dot that it contains. So
+ * whoever merges it keeps it long, without knowing the cluster's options: a watch, a backup, or a
+ * program that uses `dynamesh/core`.
  *
  * An *actor* is an entry of the vector clock, and a *dot* is one event of an actor. An actor's
  * *stamp* ranks it by recency, and a full context forgets the lowest stamps first.
@@ -44,8 +45,8 @@ export function truncatedLong(context: CausalContext, current: readonly Dot[]): 
 const shortContexts = new WeakMap<object, CausalContext>()
 
 /**
- * The context of a record as a ring of servers would store it. That is enough for a caller, whose
- * next write only has to cover the siblings: the replica remembers the rest.
+ * Returns a record's context, cut down to the normal number of actors. That is enough for a caller,
+ * whose next write only has to cover the siblings: the replica remembers the rest.
  */
 export function shortContextOf(record: {
   readonly context: CausalContext

@@ -52,10 +52,13 @@ export function putSibling<Value extends ValueSize>(
 
 /**
  * One write as a delta record: the new sibling, and the part of `record` that its writer had seen.
- * When it is merged into any copy of the key, it drops the siblings that its writer had seen. If
- * one of those was retried and has a second dot, it drops that dot too, and whatever that one had
- * superseded. The new sibling lists the request ids of the dropped writes, and of those that its
- * writer saw at other replicas. Its dot must be new to the record and to the context.
+ * When it is merged into any copy of the key, it drops the siblings that its writer had seen. Say
+ * that Ada's put was retried, so that it is stored under two dots, and Ben overwrites the key after
+ * reading only one of them. His delta drops both, and also the writes that Ada's put had
+ * superseded.
+ *
+ * The new sibling lists the request ids of the dropped writes, and of those that its writer saw at
+ * other replicas. The new sibling's dot must be new to the record and to the context.
  */
 export function deltaOf<Value extends ValueSize>(
   record: StoredRecord,
@@ -112,8 +115,9 @@ export function seenAfterPut(
 }
 
 /**
- * A caller's context after its own put. `stamp` comes from the coordinator: one derived from
- * `context` alone would count as old.
+ * A caller's context after its own put. The coordinator supplies `stamp`, because the caller's
+ * `context` may be stale. A stamp that only followed that context could be lower than those in the
+ * record, and the new write's actor would then be among the first to be forgotten.
  */
 export function afterPut(
   context: CausalContext,

@@ -57,8 +57,9 @@ const watermarksMax = 3
  * Say that Ada has read Ben's write, the restore loses it, and she overwrites the key. If Ben's
  * device sends the lost write again, her write should still supersede it. So the rest is noted in
  * *watermarks*, each an actor with the highest counter that the client has seen
- * (`dynamo/core/versions/lost-dots.ts`). `resent` are the lost writes that have come back already,
- * under new dots, and that the context covers by their old ones.
+ * (`dynamo/core/versions/lost-dots.ts`). Ben's write may also have come back before Ada's arrives.
+ * It then has a new dot, while her context has its old one. Such writes (`resent`) are added to
+ * those that she supersedes.
  *
  * Actors of the replica `self` get no watermark. A restored replica has a new id, so no dot under
  * its present id can have been lost.
@@ -87,8 +88,8 @@ export function confirmedSeen(
 }
 
 /**
- * The record to merge for one that a client hands off. The access check has ensured that all its
- * siblings are the client's.
+ * Sanitises a whole `record` that a client hands off, and returns what the owner may merge into its
+ * `copy`. The access check has already ensured that all siblings of `record` are the client's.
  */
 export function confirmedRecord(
   client: PeerId,
@@ -97,7 +98,8 @@ export function confirmedRecord(
 ): StoredRecord {
   const context = confirmedContext(client, record.context, copy.context)
   const siblings = record.siblings.flatMap(sibling => {
-    // A dot keeps the value that it came with first.
+    // If the owner knows this dot already, its own sibling is used. So a client cannot change the
+    // value of a write by sending the same dot again.
     if (covers(copy.context, sibling.dot))
       return copy.siblings.filter(held => compareDots(held.dot, sibling.dot) === 0)
     const superseded = confirmedWrites(sibling.superseded, context, copy.context)

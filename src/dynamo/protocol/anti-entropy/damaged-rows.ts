@@ -2,14 +2,16 @@
  * Repairs rows whose checksum failed, wherever they were found: by a read, a scan, the start or the
  * scrub.
  *
- * A row that is still known in memory is written again. Any other is deleted, so that the next
- * start sees the same and anti-entropy brings it from the other owners. A damaged copy also held
- * the counter by which this peer numbers its writes of that key. So the copy that comes back counts
- * under a new actor (a new *epoch*), and no dot is given out twice.
+ * A row that is still known in memory is written again. Any other is deleted, so that the disk
+ * agrees with the memory at the next start. Anti-entropy then brings a deleted copy back from the
+ * other owners. A damaged copy also held the counter by which this peer numbers its writes of that
+ * key. So the copy that comes back counts under a new actor (a new *epoch*), and no dot is given
+ * out twice.
  *
- * Rows that are found damaged at the start are not in memory. Members are then learnt from other
- * peers again, and the peer takes a new replica id if it may have forgotten which dots it has given
- * out (`store/engine/disk/storage-state.ts`).
+ * A row that is found damaged at the start was never loaded, so it cannot be rewritten from memory.
+ * If it held a member's record, the peer learns that from other peers again. And the peer takes a
+ * new replica id if it may have forgotten which dots it has given out
+ * (`store/engine/disk/storage-state.ts`).
  *
  * The *scrub* reads all rows now and then, to find bit rot.
  */

@@ -31,9 +31,9 @@ import type { MoveTally } from './move-tally.ts'
 /** The number of rows in the first read, before anything tells how large they are. */
 const firstRows = 16
 /**
- * The window shrinks if a slice to a joining peer takes this much longer than a usual reply. That
- * is more than other targets are allowed: a joining peer is not in the serving ring yet, so few
- * requests wait behind the slices.
+ * The window shrinks if a slice to a joining peer takes this much longer than a usual reply. Other
+ * targets have the lower limit `foregroundTargetMs`. This one can be higher, because a joining peer
+ * is not in the serving ring yet, so few requests wait behind the slices.
  */
 const joiningTargetMs = 250
 
@@ -172,8 +172,8 @@ export class Delivery extends Machine<DeliveryDependencies> {
   }
 
   /**
-   * Decodes a row. Returns `undefined` if it is absent or malformed, or if the copy has to be
-   * offered without its values first.
+   * Decodes a row. Returns `undefined` if it is absent or malformed, or if the copy is too large
+   * for a slice, or the row does not hold all its values. Such a copy gets a hint.
    */
   #smallRecord(row: Uint8Array | undefined): StoredRecord | undefined {
     try {
@@ -214,7 +214,8 @@ export class Delivery extends Machine<DeliveryDependencies> {
     const stored = new Set(typeof reply === 'string' ? [] : reply.stored)
     if (stored.size === 0) this.isTaking = false
     else this.storedAtMs = this.nowMs
-    // A request would wait as long as this slice did, on the link and at the target.
+    // A user's request to this target would wait as long as this slice did, on the link and at the
+    // target. So the window grows by one after a prompt reply, and shrinks by one otherwise.
     const targetMs = routing.isJoining(this.#target) ? joiningTargetMs : foregroundTargetMs
     const isPrompt = this.nowMs - sentAtMs <= detector.times.usualMs(this.#target) + targetMs
     const windowMax = this.#mayUseFullSpeed ? transferSlicesMax : 1

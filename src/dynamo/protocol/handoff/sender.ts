@@ -2,13 +2,11 @@
  * The sending side of a partition transfer. It runs after a ring change, for a peer that has lost or
  * discarded its disk, and for anti-entropy. For each target, a partition goes through these states:
  *
- * | state     | what happens                                                                   | |
- * --------- | ------------------------------------------------------------------------------ | |
- * owed      | The partition waits until it is due, and until its Merkle tree is loaded.      | |
- * compared  | A Merkle exchange with the target finds the subtrees that differ.              | |
- * listed    | A range scan of the key index finds the keys in each of those subtrees.        | |
- * delivered | `delivery.ts` sends their copies, and stores a hint for each that is refused.  | |
- * confirmed | The target has every copy, or durable hints make sure that it will get them.   |
+ * 1. *Owed:* the partition waits until it is due, and until its Merkle tree is loaded.
+ * 2. *Compared:* a Merkle exchange with the target finds the subtrees that differ.
+ * 3. *Listed:* a range scan of the key index finds the keys in each of those subtrees.
+ * 4. *Delivered:* `delivery.ts` sends their copies, and stores a hint for each that is refused.
+ * 5. *Confirmed:* the target has every copy, or durable hints make sure that it will get them.
  *
  * These states are kept only in memory. After a crash or another ring change, the transfer starts
  * again. That is cheap, because the Merkle exchange skips whatever has already arrived.
@@ -45,7 +43,8 @@ const senderMs = {
   delayJoining: 100,
   /**
    * After this long without a useful reply, the sender stores a hint for every copy instead. A dead
-   * target would otherwise block the ring change. A server stops at its limit of hints.
+   * target would otherwise block the ring change. A server pauses the transfer when the target's
+   * hints have reached their limit (`#isAwayAndFull`).
    */
   giveUp: 300_000,
   /** The backoff after a busy target: this pause plus half of the transfer's age, up to `busyMax`. */
@@ -213,8 +212,9 @@ class Handover extends Machine<SenderDependencies> {
   }
 
   /**
-   * Backpressure: waits for admission control, and for the target's backlog of hints to shrink. A
-   * target that takes nothing does not hold up the others.
+   * Backpressure: waits for admission control, and for the target's backlog of hints to shrink. The
+   * wait for the backlog ends after `senderMs.stalled` without progress, so that a target that
+   * takes nothing cannot block the transfer.
    */
   *#pace(): Task {
     for (;;) {
@@ -315,6 +315,7 @@ class Handover extends Machine<SenderDependencies> {
       isVersion: false
     }))
     if (this.#storesHintsOnly) {
+      // The target does not answer, so it is taken to lack everything, and each copy gets a hint.
       this.add(prefixes)
       return hashes
     }
@@ -365,7 +366,7 @@ class Handover extends Machine<SenderDependencies> {
   /**
    * Lists many keys, and sorts them before any is sent. The index is sorted by hash, but the
    * browser that receives the copies is far quicker if they come sorted by key. It then touches
-   * each page of its storage once, and only appends to the list on its screen.
+   * each page of its storage once, and a list on its screen grows only at its end.
    */
   *#listInKeyOrder(missing: Missing[]): Task {
     while (this.#ranges.length > 0 && missing.length < inKeyOrder.keysMax) {

@@ -1,7 +1,7 @@
 /**
  * Caches what follows from the newest membership view: the rings (`rings.ts`), and the *neighbours*
- * to which this peer stays connected (`wanted-peers.ts`). All other members are *distant*. Most
- * view changes in a large cluster affect neither.
+ * to which this peer stays connected (`wanted-peers.ts`). All other members are *distant*. In a
+ * large cluster, most changes of the view leave both the rings and the neighbours as they are.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
@@ -102,8 +102,9 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     this.#view = view
     this.#rings = ringsOf(view, members => this.ringOf(members), before.rings)
     const isOtherRing = this.#ring.digest !== before.rings.next.digest
-    // The neighbours can only be other members if the ring or the list of present members has
-    // changed. A view reuses that list while it stays the same.
+    // The set of neighbours can only change if the ring or the list of present members has changed.
+    // A new view reuses the array of that list if it is unchanged, so comparing references is
+    // enough.
     const mayBeOthers = isOtherRing || view.present !== before.view.present
     const haveNeighboursChanged = mayBeOthers && this.#updateNeighbours()
     const mayHaveNewAddresses = peers.some(peer => this.#neighbours.has(peer))

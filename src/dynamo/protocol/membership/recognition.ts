@@ -2,15 +2,16 @@
  * Lets a device recognise that its cluster was rebuilt. Say that an operator wipes all servers, and
  * starts new ones with the old cluster name and key. They admit Ada's browser, but her view still
  * lists the old servers, which are gone for good. She would wait for those. If she is a member, she
- * would also spread their records, and the new ring would give partitions to servers that do not
- * exist.
+ * would also spread their *records*, which in this file are the entries of a membership view, and
+ * the new ring would give partitions to servers that do not exist.
  *
- * Servers remember each other even after they have left. So if two views have no server in common,
- * they belong to two different clusters. Before a device takes the record of an unknown server, it
- * asks the sender about the servers that it knows. The device takes the cluster for rebuilt if
- * three things hold: the sender knows none of those servers, the sender reaches a server of its
- * own, and the device reaches none of the old ones. The device then forgets the members that it
- * cannot reach. It keeps its copies and writes, and joins like a newcomer.
+ * A server's view keeps the records of other servers, even of those that have left the cluster. So
+ * if two views have no server in common, they belong to two different clusters. Before a device
+ * takes the record of an unknown server, it asks the sender about the servers that it knows. The
+ * device takes the cluster for rebuilt if three things hold: the sender knows none of those
+ * servers, the sender reaches a server of its own, and the device reaches none of the old ones. The
+ * device then forgets the members that it cannot reach. It keeps its copies and writes, and joins
+ * like a newcomer.
  *
  * Nobody is evicted. If the old servers turn up after all, they meet the device, and the two
  * clusters become one.
@@ -65,8 +66,8 @@ export class Recognition extends Machine<RecognitionDependencies> {
   }
 
   /**
-   * Passes a part of a view exchange on to the membership. What is held back comes again with the
-   * next exchange.
+   * Passes a part of a view exchange on to the membership. A message is dropped while its sender's
+   * cluster is in doubt. Its records come again with the next exchange.
    */
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (this.#heldHellos.has(from)) return
@@ -144,7 +145,8 @@ export class Recognition extends Machine<RecognitionDependencies> {
   ): boolean {
     const { membership, detector } = this.dependencies
     if (!detector.isConnected(peer)) return false
-    // Another cluster counts only if the sender reaches one of that cluster's servers.
+    // The sender belongs to another cluster. Its records are taken only if it reaches a server of
+    // that cluster.
     if (!isSame && !hasServer) return false
     const seemsRebuilt =
       !isSame && servers.length > 0 && !servers.some(server => this.#reaches(server))

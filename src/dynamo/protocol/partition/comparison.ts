@@ -87,8 +87,8 @@ export class Comparisons extends Machine<ComparisonDependencies> {
   }
 
   /**
-   * Compares the copies below some prefixes. Above the partitions, only those that both peers own
-   * count.
+   * Compares the copies below some prefixes. A prefix near the root spans several partitions. Of
+   * those, only the partitions that both peers own are compared.
    */
   *compare(peer: PeerId, prefixes: readonly Prefix[]): Task<Compared> {
     const { index, routing } = this.dependencies
@@ -167,8 +167,9 @@ export class Comparisons extends Machine<ComparisonDependencies> {
   }
 
   /**
-   * Takes the prefixes for the next request, depth first, so that few wait. It stops before their
-   * partitions have more than `comparedEntriesMax` entries, which may all have to be in memory.
+   * Takes the prefixes for the next request. It goes depth first, which keeps `open` short. It
+   * stops before their partitions have more than `comparedEntriesMax` entries, which may all have
+   * to be in memory.
    */
   #nextPrefixes({ open, trie }: Comparison): readonly SummedPrefix[] {
     const prefixes: SummedPrefix[] = []
@@ -251,7 +252,10 @@ function needsEntries(trie: SharedTrie, asked: Prefix, { digests, entries }: Tri
   return trie.isBelowPartitions(asked) && digests.length + entries.length > 0
 }
 
-/** The longest prefix of an entry, with that entry as its Merkle hash. */
+/**
+ * Describes a single entry as a trie node: its whole `place` is the prefix, and its hash is the
+ * `sum`.
+ */
 function entryPrefix(place: Uint8Array, hash: Uint8Array): SummedPrefix {
   return {
     depth: placeBits,

@@ -5,10 +5,10 @@
  * visitor whose lease is at this host, and a *reader* is a peer that subscribes to the room.
  *
  * Each peer chooses its host from the same ranked list of candidates, so usually all choose the
- * same. But say that Ada reaches the first candidate, and Ben only the second. The second then
- * subscribes to the first, because it ranks above. The first subscribes to the second in return.
- * Each passes the other's guests on to its own readers, so Ada and Ben see each other as long as
- * their hosts are connected.
+ * same. But say that Ada reaches the first candidate, and Ben only the second. Ben's host then
+ * subscribes to Ada's, as a host does to every candidate that ranks above it. Ada's host subscribes
+ * to Ben's in return. Each passes the other's guests on to its own readers, so Ada and Ben see each
+ * other as long as their hosts are connected.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
@@ -98,9 +98,9 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
   }
 
   /**
-   * Subscribes to the other hosts that may have visitors of this room. That is done only while an
-   * ordinary peer reads the room here. Otherwise two hosts would keep each other's subscriptions,
-   * and with them the room, alive for ever.
+   * Subscribes to the other hosts that may have visitors of this room. That is done only while this
+   * host has a reader that is not itself a host. Otherwise two hosts would keep each other's
+   * subscriptions, and with them the room, alive for ever.
    */
   review(): void {
     const wanted = new Set(
@@ -174,7 +174,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     return true
   }
 
-  /** Ends the leases that have expired, and ends the room with the last one. */
+  /** Removes the guests and readers whose leases have expired. When none is left, the room ends. */
   #sweep(): void {
     if (this.nowMs - this.#sweepDueMs > lateMs) {
       // The waiting renewals get time to be read. `Infinity` keeps the next sweep from counting as

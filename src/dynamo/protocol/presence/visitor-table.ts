@@ -1,7 +1,7 @@
 /**
  * The *visitor table* is the list of participants (*visitors*) of a presence channel (a *room*). It
- * is merged from several *sources* that may disagree, such as the old and the new host during a
- * failover.
+ * is merged from several *sources*, each of which is the list as one host reports it. They may
+ * disagree, as the old and the new host do during a failover.
  *
  * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A
  * visitor that has left stays for a while as a tombstone, and so outranks the older entries that

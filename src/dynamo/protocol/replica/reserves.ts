@@ -5,9 +5,9 @@
  * they store more.
  *
  * Most of each limit is first come, first served. The last sixteenth is a *reserve* for new writes.
- * A peer may use as much of the reserve as is still free, but at most half of it. Say that the
- * limit is 1,600 keys, and Ada floods this replica. She is stopped at 1,550, and the last 50 are
- * left for the writes of Ben and the others.
+ * One peer may hold at most half of the reserve, and never more of it than is still free. Say that
+ * the limit is 1,600 keys, of which 100 are the reserve, and Ada floods this replica. She is
+ * stopped at 1,550, and the last 50 are left for the writes of Ben and the others.
  *
  * Records that arrive by handoff get none of the reserve. Otherwise Ben, who is honest, would use
  * up his share by passing on Ada's flood. A refused record stays with its sender.

@@ -39,8 +39,9 @@ export interface AppLabel {
   readonly authority: string
   /**
    * True once an operator has started this folder anew on purpose, has joined it to other servers,
-   * or has replaced its key. Until then, the folder may have taken the place of a lost volume, so
-   * its server refuses the devices that know another key.
+   * or has replaced its key. Until then, its server refuses devices that knew the app under another
+   * key. Such a device suggests that the real data volume was lost or is not mounted, and that this
+   * folder was created in its place by accident.
    */
   readonly takesAllDevices: boolean
   /** When a start made the key in this folder. A folder from before 0.6.0 lacks this field. */

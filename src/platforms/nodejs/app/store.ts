@@ -125,7 +125,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
   )
   const { key, authority, stores, restored } = opened
   let backup: ServerBackup | undefined
-  // A backup stops its peer too.
+  // `backup.stop()` also stops the peer, so only one of the two is called.
   const stop = (): Promise<void> => (backup ?? peer).stop()
   try {
     if (islandMs !== undefined) await refuseClientsIfExpired(peer, islandMs)
@@ -216,8 +216,8 @@ function peerOptions(
   { key, authority, stores, isNewMachine }: AppFolder
 ): PeerOptions {
   const { cluster, peer, logger } = settings
-  // An app server without a store listens on all interfaces. The first app server publishes no
-  // address, so the others cannot dial it, and it has to be able to dial each of them.
+  // An app server without a store listens on all interfaces. It cannot count on dialling the first
+  // app server, which publishes no address, so that server must be able to dial it.
   const role = stores
     ? {
         storage: join(settings.folder, appNames.store),

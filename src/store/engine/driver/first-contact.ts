@@ -43,8 +43,9 @@ export async function firstReadable(run: Dependencies): Promise<void> {
 }
 
 /**
- * For a new and empty peer that is up from its start: resolves when the members that are online
- * have given it their copies, or after its `timeoutMs`. Its first read would otherwise be empty.
+ * For a new and empty peer that has the status `up` from its start, and is never `joining`:
+ * resolves when the members that are online have given it their copies, or after its `timeoutMs`.
+ * Its first read would otherwise be empty.
  */
 export async function firstCaughtUp(run: Dependencies): Promise<void> {
   const { options, clock, driver, connectivity } = run
@@ -102,8 +103,9 @@ async function until(run: Dependencies, isReady: () => boolean, timeoutMs: numbe
 }
 
 /**
- * True when a read with this R finds its owners, whatever the key. Closed tabs are not waited for
- * while a durable peer is reachable.
+ * True when a read with this R finds its owners, whatever the key. An owner that is an unreachable
+ * browser tab may be closed for good, so `countedOf` leaves it out while a durable peer is
+ * reachable.
  */
 function canRead(ringPeer: RingPeer, r: number): boolean {
   if (ringPeer.status !== 'joining') return true

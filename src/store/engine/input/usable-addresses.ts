@@ -1,5 +1,6 @@
 /**
- * Tells which addresses of `join` a platform can dial. That takes libp2p, which a page loads later.
+ * Tells which addresses of `join` a platform can dial. The check needs libp2p, which a page loads
+ * only with the engine, so it is apart from the checks of the other options.
  */
 import { OptionReader } from '../../support/option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
@@ -7,7 +8,10 @@ import { shownAddress } from '../../../dynamo/core/text/shown-address.ts'
 import type { CheckedPeerOptions } from './options.ts'
 import { isGeneratedSecret } from './secret.ts'
 
-/** Separates usable addresses from bad ones. A bad address is only logged if another is usable. */
+/**
+ * Separates usable addresses from bad ones. One usable address is enough to join, and the bad ones
+ * are then merely logged.
+ */
 export function sortAddresses(
   platform: Pick<Platform, 'checkAddress'>,
   addresses: readonly string[]
@@ -87,7 +91,8 @@ function checkLan(
 ): void {
   if (searchLan === undefined)
     reader.problem('ERR_OPTIONS', 'lan needs Node.js: give a page the addresses of a box in join')
-  // Everybody on the LAN can test guesses of the secret against the name of the mDNS service.
+  // The name of the mDNS service is derived from the secret, so everybody on the LAN can test
+  // guesses against it. Only a generated secret is sure to withstand that.
   else if (isLocalOnly || !secrets.every(isGeneratedSecret))
     reader.problem(
       'ERR_SECRET_REQUIRED',

@@ -104,7 +104,8 @@ export class Mirror {
     if (isFollowing) return this.#resize(Math.max(this.#limit, reader.limit))
     this.#limit = reader.limit
     const { first } = this.subject
-    // Server-rendered rows are shown until the first patch arrives.
+    // `first` holds the rows with which a server has rendered the page. They are shown until the
+    // first patch arrives.
     if (first?.isAlone === true) {
       for (const item of first.items) this.#put(item)
       this.state = first.state
@@ -161,9 +162,9 @@ export class Mirror {
   }
 
   /**
-   * Applies the patches. One change may come as several patches, of which only the last has `view`,
-   * and readers are refreshed only then. In between, it yields to the page whenever a time slice is
-   * over.
+   * Applies the patches. One change may come as several patches. Only the last has the field
+   * `view`, with the range's new state, and only then are the readers refreshed. Between patches,
+   * this loop yields to the page whenever a time slice is over.
    */
   async #follow(): Promise<void> {
     const { clock } = this.#engineLink
@@ -179,7 +180,8 @@ export class Mirror {
       slice ??= new TimeSlice(clock)
       // If the running peer knows nothing of the range, the items from an earlier leader go too.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
-      // The task that brings the first patch has spent its slice on reading the items.
+      // The first patch counts as a whole time slice, because the peer has just read its items from
+      // the storage, perhaps on this thread.
       let isSliceOver = patch.isFirst
       for (const received of patch.changed) {
         this.#put(received)

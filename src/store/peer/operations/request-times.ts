@@ -67,6 +67,8 @@ export class RequestTimes implements Traffic {
   }
 
   sent(message: Message): void {
+    // Replies are the messages with a `status`. `visitors` has one too, but answers no timed
+    // request.
     if (!('status' in message) || message.type === 'visitors') return
     const request = this.#open.take(message.id)
     if (request === undefined) return

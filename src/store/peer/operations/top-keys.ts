@@ -1,6 +1,6 @@
 /**
- * The hottest, largest and most conflicting keys of the ring, and its heaviest clients. It asks the
- * durable members, among which every partition has an owner.
+ * The hottest, largest and most conflicting keys of the ring, and its heaviest clients. Only the
+ * durable members are asked. That is enough, because every partition has a durable owner.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { hotKeysMax } from '../../../dynamo/core/limits.ts'

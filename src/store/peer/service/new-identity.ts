@@ -3,9 +3,10 @@
  * browser profile was copied. Two peers with one id cannot connect to each other, and each
  * displaces the other's connections to the rest of the cluster.
  *
- * A page offers its user no remedy for that. So a device that is a full replica takes a new key
- * pair, and restarts. It stores every key whatever its id is, so no data has to move. Its old id
- * stays a member of the group, because the other process goes on using it.
+ * An operator can stop one of two servers, but the user of a page has no such remedy. So a device
+ * that is a full replica takes a new key pair, and restarts. It stores every key whatever its id
+ * is, so no data has to move. Its old id stays a member of the group, because the other process
+ * goes on using it.
  *
  * All other peers only warn. A server cannot change its id, because the ring and its addresses
  * contain it. Nor can a peer with a ticket, because a ticket is issued for one id.
@@ -30,8 +31,9 @@ interface DuplicatedPeer {
 export async function resolveDuplicate(peer: DuplicatedPeer): Promise<void> {
   const { run } = peer
   const { protocol, options, tickets, storage, random, driver } = run
-  // A relay's report of a duplicate cannot be verified. So the peer changes its identity once for
-  // each start at most, or a relay could fill the member lists with new ids.
+  // The duplicate may be known only from a relay's report, which cannot be verified. So the peer
+  // changes its identity once for each start at most, or a relay could fill the member lists with
+  // new ids.
   const isFirst = protocol.peerId === peer.firstId
   if (!protocol.isFullReplica || options.durable || tickets !== undefined || !isFirst)
     return warn(run)

@@ -25,7 +25,10 @@ export interface Term {
   readonly origin: Origin
   /** Aborts when the term is over. The storage must refuse everything from then on. */
   readonly lease: AbortSignal
-  /** Calls are waiting, so the start does not wait for other peers. */
+  /**
+   * True if this tab has used a leader before. Its calls may be waiting, so the start does not wait
+   * for other peers.
+   */
   readonly isTakeover: boolean
   /** The id of the tab that leads. */
   readonly tabId: string
@@ -33,11 +36,11 @@ export interface Term {
   readonly runName: string
   /** Only on a first visit with a mailbox. */
   readonly handover?: Handover | undefined
-  /** The start of the peer has taken one of many steps. */
+  /** Call it after each step of a long start, to show that the start is making progress. */
   readonly advanced: () => void
-  /** The peer's code is running at this monotonic time. */
+  /** A sign of life, which is called whenever the peer's code reads the monotonic clock. */
   readonly running: (nowMs: number) => void
-  /** The leader has work for its next tick. */
+  /** Asks the election to call `Leader.tick`, because the leader has periodic work to do. */
   readonly wantsTick: () => void
   /** The database shows that another tab has taken over. */
   fenced(): void
@@ -187,7 +190,8 @@ export class Leader {
 }
 
 /**
- * Serves calls by the peer in this tab. A stream's items go to the caller one by one, by `back`.
+ * Serves calls by the peer in this tab. A stream's items go to the caller one by one, through its
+ * callback `back`.
  */
 function routeOver(engineLink: DirectLink): Route {
   return {

@@ -51,6 +51,8 @@ export class SnapshotView extends StoredView {
   }
 
   override range(range: CheckedRange): Promise<StoredRange | undefined> {
+    // `spans` are the ranges of keys that are known completely. If the snapshot has all of the
+    // group's data, that is the whole list, and a missing item really does not exist.
     const spans = this.#snapshot.isWhole ? [spanOf({ list: range.list })] : []
     return super.range(range, { spans })
   }

@@ -2,16 +2,16 @@
  * One tab's use of the peer that all tabs share, from `createPeer` to `stop`. The *leader* is the
  * tab that runs that peer, whose code is the *engine*. A tab goes through these steps:
  *
- * 1. It enters the leader election (`election.ts`), whose events this class handles.
- * 2. Until it first reaches a leader, it is *early*: it reads straight from the database
- *    (`early-reads.ts`), or on a *first visit* from the group's mailbox (`first-visit.ts`).
- * 3. If it wins, it loads the engine and starts the peer (`#lead`).
- * 4. It gets a *route* to each new leader, itself included, and repeats its unanswered calls over
- *    that route (`#onRouteChanged`, `open-calls.ts`).
- * 5. It stops, after a grace period for those calls.
+ * 1. It enters the leader election (`election.ts`), whose events this class handles. 2. Until it
+ * first reaches a leader, it is *early*: it reads straight from the database (`early-reads.ts`),
+ * or, if the device has none yet (a *first visit*), from the group's mailbox (`first-visit.ts`). 3.
+ * If it wins, it loads the engine and starts the peer (`#lead`). 4. It gets a *route* to each new
+ * leader, itself included, and repeats its unanswered calls over that route (`#onRouteChanged`,
+ * `open-calls.ts`). 5. It stops, after a grace period for those calls.
  *
- * In this file, a *link* is a group's invite link. A new link means new options and a new leader
- * term. Only the type `EngineLink` is something else: the channel to the running peer.
+ * In this file, a *link* is a group's invite link. A new link gives the peer new options, so a
+ * leader has to start the peer again. Only the type `EngineLink` is something else: the channel to
+ * the running peer.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert, isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -75,7 +75,7 @@ export interface LinkSetup {
   readonly formerClusters: readonly string[]
 }
 
-/** Only the peer of a remembered group has these. */
+/** Only for the peer of a group that the device has stored, and whose link may change. */
 interface GroupLinks extends Pick<LinkSetup, 'formerClusters'> {
   setupOf(options: PeerOptions): LinkSetup
   /**
@@ -474,8 +474,9 @@ export class Tab implements Relinking {
     if (route !== undefined && before?.status.networkCut === true)
       this.direct?.call('cutNetwork', {}, true)
     this.#leaderSubscription?.abort()
-    // The last leader's sync states are dropped before the calls are repeated, or its 'saving'
-    // would hide their answers.
+    // This tab has become the leader. It drops its copy of the last leader's `peer.sync()` states
+    // before it repeats its calls. Otherwise a write that the last leader reported as 'saving'
+    // would still show that state after its repeated call has been answered.
     if (this.direct !== undefined) this.sync.forget()
     this.calls.setRoute(route)
     if (route !== undefined) this.#onLeaderReached(route, before !== undefined)
@@ -534,7 +535,10 @@ export class Tab implements Relinking {
     this.refusedWrites()
   }
 
-  /** This tab may have a login that the leader lacks. Its first calls need those grants. */
+  /**
+   * Lets the leader try this follower's `ticket` function. Ada may have signed in again in this
+   * tab, while the leader's login has expired, and this tab's first calls need the new ticket.
+   */
   async #tryTicket(): Promise<void> {
     if (typeof this.options.ticket !== 'function' || this.direct !== undefined) return
     const trying = this.calls.run('tryTicket', [this.id])
@@ -563,6 +567,8 @@ export class Tab implements Relinking {
     const run = this.isEarly
       ? await this.headStart.during(readLastRun(this.platform.rows, this.#startupCacheName))
       : undefined
+    // Without a cache this may be a first visit, whose rows `#showFirstVisit` has yet to bring. So
+    // `headStart` is not ended here.
     if (run === undefined && this.#loadFirstVisit !== undefined) return undefined
     return this.#useEarlyReads(run && new EarlyReads(this.platform, run))
   }

@@ -1,11 +1,12 @@
 /**
  * An owner's side of forwarding (`forwarding-network.ts`). A client is connected to one server, its
- * *gateway*, which forwards its messages here. To the protocol, that client looks like one that is
- * connected directly.
+ * *gateway*, which forwards its messages here. That virtual connection is a *session*, which the
+ * client names by a random number. To the protocol, that client looks like one that is connected
+ * directly.
  *
  * The gateway vouches for who the client is, and this peer checks the client's access token
- * (*ticket*). Only durable members are trusted as gateways, and only about clients. They may write
- * every key anyway, so speaking for a client would gain them nothing.
+ * (*ticket*). Only a durable member is trusted as a gateway, and it may speak only for clients.
+ * Such a member may write every key anyway, so speaking for a client would gain them nothing.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -80,6 +81,7 @@ export class ForwardedClients {
     if (!ringPeer.isDurable(route.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
       return void this.#post(client, route, 'closed', noBytes)
     this.close(client)
+    // The new session replaces any earlier one, and any direct connection too.
     if (direct.has(client)) {
       // The client has given up its connection to this peer, which has not noticed yet.
       handlers.disconnected(client)

@@ -8,10 +8,11 @@
  * server has sockets only for its share of the clients, and sessions only with the clients that use
  * its keys. Above this layer, a session is a connection like any other.
  *
- * What a peer does for that is its `ForwardingRole` (`role.ts`). A client has one role. A member
- * has the other, in which it is the gateway of its own clients, and serves the clients of other
- * gateways. This class passes all sends to the role, and all forwarded frames, which arrive wrapped
- * in *envelopes*. The rest goes to the real network.
+ * A peer's part in this is its `ForwardingRole` (`role.ts`), of which there are two. A client's
+ * role opens sessions. A member's role is the gateway of its own clients, and also serves the
+ * clients of other gateways. This class hands the role every outgoing message, and every incoming
+ * frame that was forwarded, which arrives wrapped in an *envelope*. The other calls go to the real
+ * network.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -122,8 +123,8 @@ export class ForwardingNetwork implements JoiningNetwork {
   }
 
   /**
-   * Says why a peer or an address cannot be reached. A client does not dial every server, so for
-   * one that it has not tried, the failure of the latest one that it has tried stands in.
+   * Says why a peer or an address cannot be reached. A client does not dial every server, so if it
+   * has not tried this one, it reports why the last server that it tried has failed.
    */
   obstacle(target: string): Obstacle | undefined {
     return (

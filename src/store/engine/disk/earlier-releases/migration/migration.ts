@@ -2,8 +2,9 @@
  * Brings the rows of an earlier format to the current one, a format at a time. Only a storage that
  * needs it loads this module.
  *
- * The steps end at `unconvertedFormat`, the oldest format whose rows need no conversion.
- * `storedFormat`, which this release writes, may be higher, but has only added kinds of rows.
+ * The conversions end at `unconvertedFormat`, the oldest format whose rows need no conversion.
+ * `storedFormat`, which this release writes, may be higher, but the formats in between only add new
+ * kinds of rows. Each conversion has four phases:
  *
  * 1. **Draft.** The new rows are written beside the old ones, under a prefix of their own. Nothing
  *    else changes, so after a crash or on a full disk the earlier release still finds everything.
@@ -14,8 +15,8 @@
  *    goes on with the rest.
  * 4. **End.** One write deletes what marked the earlier format, and the record of step 2.
  *
- * Memory is bounded by one page of rows, and no step takes longer than a page before it waits for
- * the storage.
+ * Only one page of rows is in memory at a time. The migration awaits the storage after each page,
+ * so it never blocks the thread for long.
  */
 import { concatBytes } from '../../../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../../../dynamo/core/errors.ts'
@@ -115,11 +116,12 @@ class Migration {
   async run(): Promise<void> {
     const storage = this.#storage
     this.#reportProgress(0)
-    // The storage has lost rows. It reports that (`recovered`) only until its next write, so a
+    // If the storage has lost rows, it reports that (`recovered`) only until its next write, so a
     // crash during the migration would hide the loss from the next start. The first write therefore
     // deletes the replica's id. A start that finds no id takes a new one, and forgets that it had
     // received all its partitions (`storage-state.ts`). So it asks the other owners for their
-    // copies again.
+    // copies again. The same write restores the rows that identify the earlier format (`marks`),
+    // which may be among the lost ones.
     if (storage.status().recovered > 0)
       await storage.write([...this.#step.marks(this.#options.description), deletion(replicaIdKey)])
     const isDecided = (await readOrDamaged(storage, decidedKey)) !== undefined
