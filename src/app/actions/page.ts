@@ -8,9 +8,10 @@
  * again. An action without an answer is *waiting*, and a refused one stays until it is dismissed or
  * retried.
  *
- * The servers may have an action ahead of the work that it depends on, as after the import of a
- * device's backup. Such an action is *blocked*: back ends leave it alone until this class writes
- * the inbox again (`#unblock`).
+ * An action may depend on earlier work of its device, such as the upload of a file that it names.
+ * It can still reach the servers before that work, as when a device's backup is imported. Such an
+ * action is *blocked*: back ends leave it alone until this class writes the inbox again
+ * (`#unblock`).
  */
 import type { Milestones } from '../../store/extension/policy.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -85,7 +86,8 @@ export class PageActions implements Actions {
       dismiss: id => this.dismiss(id)
     })
     const verify = (): Promise<void> => until(this.#isKnown, isKnown => isKnown, signal)
-    // Resolves when the action with this id has created its team, and the ticket has that team.
+    // Other work of this device can wait for an action that creates a team. This resolves when that
+    // action is answered and, if it was accepted, the ticket is renewed to grant the new team.
     const reached: Milestones['reached'] = async (id, ended) => {
       const { refusal } = await this.#answers.waitFor(id, ended)
       if (refusal === undefined) await peer.renewTicket()
@@ -164,8 +166,9 @@ export class PageActions implements Actions {
         ? newId(this.#newestActionMs, this.#environment.randomBytes(8))
         : retryIdOf(replaces)
     // An action that removes something from a team gets a marker in its id, so that a server whose
-    // disk is nearly full still stores it, since such an action frees space. The marker replaces
-    // the dash and the first six random digits, so the id keeps its format.
+    // disk is nearly full still stores it, since such an action frees space. An id is a time, a
+    // dash and random digits. The marker replaces the dash and six of those digits, so the id keeps
+    // its format.
     return isRemoval(name, input) ? plainId.replace(/-.{6}/, removalMark) : plainId
   }
 
@@ -259,6 +262,7 @@ export class PageActions implements Actions {
   #withInput(action: StoredAction): StoredAction | undefined {
     const { stub, ...rest } = action
     if (stub === undefined)
+      // `lost` holds the name of an action that was queued again after a restore lost its answer.
       return action.lost === undefined ? action : { ...action, name: action.lost }
     const moved = this.#answers.shown(action.id)?.moved
     return this.#seenWithInputs.get(action.id) ?? (moved && { ...rest, input: moved.input })

@@ -4,8 +4,8 @@
  *
  * The model says how both are split into lists, or *scopes*: one for each team in a team
  * collection, and one for each user in a private collection. A *subscope* is a further split, as in
- * `jobs.in('firm').in('2027-03')`. A *path* is a scope followed by its subscopes. A source without
- * teams has the scope `ownList`.
+ * `jobs.in('firm').in('2027-03')`. A *path* is a scope followed by its subscopes. A source
+ * collection that is not split by team gets the placeholder `ownList` as its scope.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ProposerDependencies } from '../agree/paxos.ts'
@@ -61,7 +61,7 @@ export function deriveDeclared(
     const team = isFromTeams ? scope : undefined
     const about = { id, team, members: members ?? [] }
     const appRows = rows(source, subgroups === true ? { ...about, subgroups: path } : about)
-    // `rowsOf` in `view.ts` reports a result that is no array.
+    // If the app's function has returned no array, that is passed on for `view.ts` to report.
     const isArray: boolean = Array.isArray(appRows)
     if (!isArray) return appRows
     return appRows.flatMap(({ value, ...row }) => {
@@ -102,9 +102,9 @@ export function deriveDeclared(
     code: `${model.revision} ${String(rows)}`,
     keepsScope: audience === 'team',
     listTargets: audience === 'private' ? listUsers : undefined,
-    // The option `subgroups` has three states. With `true` the view follows them, and with `false`
-    // it ignores them. Without the option they are listed but not followed, so that the app gets a
-    // warning if there are any.
+    // The option `subgroups` has three states. With `true` the view also derives rows from the
+    // source's subscopes, and with `false` it ignores them. Without the option, subscopes are
+    // looked for but give no rows, so that the app gets a warning if there are any.
     listSubscopes: subgroups === false ? undefined : listSubscopes,
     followsSubscopes: subgroups === true,
     tracesHooks: backEnd.traced.includes(tracedName(into))

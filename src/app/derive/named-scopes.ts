@@ -1,9 +1,11 @@
 /**
  * The set of *scopes* (lists of a collection) that a materialized view reads or writes. The options
  * `fromGroups` and `intoGroups` give a fixed array, or a list whose ids are the scope names, such
- * as the list of all teams. Such a list is mirrored in memory from its change feed. Its entry for a
- * scope, such as a team with its members, is passed to the app's function that computes the view,
- * so a change of that entry is reported too.
+ * as the list of all teams. Such a list is mirrored in memory from its change feed.
+ *
+ * The list's entry for a scope, such as a team with its members, is an input of the app's function
+ * that computes the view. So `onChange` is called not only when a team comes or goes, but also when
+ * its entry changes, as when Ben joins it.
  */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import { ChangeFeed } from './change-feed.ts'

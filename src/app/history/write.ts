@@ -50,9 +50,10 @@ export async function writeRecord(
 
 /**
  * True if the `stored` record already covers the change of `next`. A record's `source` names the
- * device and the server of its change, and `last` begins with the sort key of its last change. One
- * record may cover a burst of keystrokes (`typing.ts`), so it includes all changes of its source up
- * to that one. A record of another source can only be a duplicate of the same write.
+ * device and the server of its change, and `last[0]` is the sort key of its last change. One record
+ * may cover a burst of keystrokes (`typing.ts`), so it includes all changes of its source up to
+ * that one. A record of another source covers the change only if it describes the very same write
+ * (`isDuplicate`).
  */
 function includes(stored: HistoryRecord, next: HistoryRecord): boolean {
   return stored.source === next.source ? stored.last[0] >= next.last[0] : isDuplicate(stored, next)

@@ -14,7 +14,10 @@ export const stepItems = 32
 export const stepBytes: number = 1024 * 1024
 const limitDefault = 100
 const limitMax = 1000
-/** A page ends when it has read this many bytes of values, even if it shows none of them. */
+/**
+ * A page ends when it has read this many bytes of values, even if none of them has become a row of
+ * the reply.
+ */
 const readBytesMax = 8 * stepBytes
 
 interface Step extends Pick<RangeResult, 'next' | 'from' | 'isWhole'> {
@@ -76,6 +79,8 @@ async function readStep(
   const range = {
     ...options,
     [bound]: start,
+    // With these bounds, a cached step says `isWhole` only if that holds together with the steps
+    // before it.
     firstPage: { from: options.from, to: options.to },
     limit: itemsMax,
     bytesMax: stepBytes,
@@ -86,8 +91,9 @@ async function readStep(
   // The rows so far count against the server's memory limit for replies.
   call.hold(rows.bytes)
   const bytes = entries.reduce((sum, { values }) => sum + bytesIn(values), 0)
-  // The next page begins at the first item that did not fit. In reverse its bound is `to`, which is
-  // exclusive, so that is the last item of this page.
+  // The next page begins at the first item that did not fit. Forwards, that item becomes the
+  // inclusive bound `from`. In reverse the bound is `to`, which is exclusive, so it has to name the
+  // last item that did fit.
   const isPageFull = firstUnfit >= 0
   const boundAt = bound === 'from' ? firstUnfit : firstUnfit - 1
   const rest = isPageFull ? (entries[boundAt]?.item ?? start) : next

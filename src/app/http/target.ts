@@ -1,9 +1,11 @@
 /**
  * Reads the names and options in a request's URL.
  *
- * Names are bytes, so they are percent-decoded here and not by `URL`, which would replace what is
- * not UTF-8. No URL can have `.` or `..` as a part of its path, and some proxies change `%2F`
- * there. So any name can also be given in the query, with a dash in its place.
+ * A *name* is a variable part of the path, such as a key. Names are bytes, so they are
+ * percent-decoded here and not by `URL`, which would replace what is not UTF-8. No URL can have `.`
+ * or `..` as a part of its path, and some proxies change `%2F` there. So any name can also be given
+ * in the query, with a dash in its place in the path: for the key `..`, the path has `-` and the
+ * query has `key=..`.
  */
 import { suggestion } from '../../dynamo/core/text/did-you-mean.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -37,7 +39,8 @@ type Options = { readonly [Name in Option]?: ValueOf<Name> }
 export type Parameter = Option | 'group'
 
 /**
- * `EventSource` can send no header, so an application's login may want this parameter of RFC 6750.
+ * `EventSource` can send no header, so an app's login may take its token from this query parameter
+ * (RFC 6750). It is therefore allowed on every route, and ignored here.
  */
 const loginParameter = 'access_token'
 /** Splits a parameter at its first `=`, if it has one. */

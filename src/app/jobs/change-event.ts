@@ -15,6 +15,7 @@ export interface EventHeader extends ChangeOrigin {
   readonly list: string
   readonly id: string
   readonly changeId: string
+  /** Names the device and the server of the write, by the ends of their ids. */
   readonly source: string
   /** How many hooks in a row have led to this write. It bounds loops of hooks. */
   readonly depth: number | undefined
@@ -27,7 +28,8 @@ export interface EventHeader extends ChangeOrigin {
   readonly hasHook: boolean
   /**
    * A back end whose model lacks a field of the change normally waits for a deploy with a newer
-   * model. This is true if that would not help, because the writer had no newer model either.
+   * model. This flag says that it must not wait: the write came from a page or from the capturing
+   * server itself, so the field is one that the app has dropped, and no deploy will bring it.
    */
   readonly isUndeclared?: true | undefined
   /**

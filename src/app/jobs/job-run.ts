@@ -1,7 +1,7 @@
 /**
  * Enqueues a background job, and makes one attempt at running it. The back ends agree by Paxos on
  * the *runner* of each attempt, and on the job's completion. So a job that is enqueued twice runs
- * once, as when two back ends have both found a schedule due. An *item* is a job's key in the
+ * once, even if two back ends have both found its schedule due. An *item* is a job's key in the
  * queue, and a *strand* is a FIFO partition of the queue (`stored.ts`).
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -50,8 +50,8 @@ const pollMs = 1000
  */
 const runnerGraceMs = 30_000
 /**
- * For each strand, the id of the job that has ended here, so that a retry of the cleanup does not
- * run it again.
+ * For each strand, the id of the job that has ended here, so that the job does not run again if
+ * recording its completion fails and is retried.
  */
 const completedJobIds = new WeakMap<Strand, string>()
 /** For each strand, the attempt of another back end that this one waits for. */
@@ -159,7 +159,8 @@ async function attempt(
   job: StoredJob
 ): Promise<void> {
   const { item, attempts, author } = call
-  // A job that crashes its process reports nothing, so a later attempt reports it.
+  // A job that keeps failing is listed as *stuck* for the operator. An attempt that crashes its
+  // process cannot do that, so a later attempt does it before it calls the job.
   if (attempts > stuckAfterAttempts && !dependencies.stuck.has(stuckNameOf(item)))
     await listAsStuck(
       dependencies,

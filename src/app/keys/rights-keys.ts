@@ -20,13 +20,16 @@ const lists: readonly string[] = [
   reservedKeys.userAnswers
 ]
 
-/** True for the keys in which back ends keep members and erased users, and record a removal. */
+/**
+ * True for a key in which back ends keep members or erased users, or record that they have begun a
+ * removal.
+ */
 export function isKeyOfRights(key: Uint8Array): boolean {
   const name = reservedNameOf(key)
   if (name === undefined) return false
-  // A change of a team begins by storing an intent record, for crash recovery. Only the record of a
-  // removal counts as a key of rights. So a full server refuses any other change at its first
-  // write, and leaves nothing half done.
+  // A change of a team begins by storing an intent record, for crash recovery. The intent to remove
+  // Ben counts as a key of rights, but the intent to add him does not. So a full server refuses the
+  // addition at its very first write, and leaves nothing half done.
   if (name === reservedKeys.unsettledTeams) return toMapKey(key).endsWith(removalMark)
   return lists.includes(name) || prefixes.some(prefix => name.startsWith(prefix))
 }

@@ -32,7 +32,8 @@ export interface EraserDependencies extends Pick<ServeTeamsOptions, 'files'>, Wo
 
 /**
  * How long an erasure waits for the last writes of a deleted team's members. Their revoked tickets
- * stay valid for a grace period, and a write from its end may still be in flight.
+ * stay valid for a grace period. One more second is for a write that was sent just before that
+ * period ended.
  */
 export const lastWritesMs: number = cutoffGraceMs + 1000
 
@@ -52,10 +53,10 @@ export function eraseDeletedTeams(dependencies: EraserDependencies): void {
 }
 
 /**
- * Makes sure that the team is deleted and has no members. After a crash some members may be left,
- * and after a restore from a backup the team may be in this queue although its authoritative state
- * does not say that it is deleted. So the delete is agreed once more, and `settle` writes it to the
- * lists of members.
+ * Makes sure that the team is deleted and has no members. The back ends agree on a team's state by
+ * consensus (`agree`), and then copy it to the lists of members (`settle`). A crash may have cut
+ * that copying short. And after a restore from a backup, the team may be in this queue although its
+ * agreed state is not deleted. So both steps are repeated.
  */
 async function close(memberships: Memberships, team: string): Promise<void> {
   const { refusal } = await memberships.agree(team, { type: 'delete' }, undefined, randomDigits())

@@ -18,8 +18,8 @@ import type { Asking, ModelCollections } from './types.ts'
 type Keys = Parameters<NonNullable<CheckedCollection['encrypted']>>[1]
 
 /**
- * The size of the cache of opened scopes. A user has fewer teams. A back end meets any number, and
- * opens an evicted one again.
+ * The size of the cache of opened scopes. That is more than one user has teams. A back end may use
+ * any number of scopes, and simply opens one again that has left the cache.
  */
 const scopesMax = 1024
 
@@ -66,8 +66,8 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
   function open(collection: CheckedCollection, scope: string | undefined): object {
     const { name, audience, encrypted } = collection
     const team = audience === 'team' ? scope : undefined
-    // `can` tells a page whether its user may do something. A back end has no `page`, and may do
-    // all.
+    // `can` tells a page whether its user may do something. `model.page` describes that user. A
+    // back end has none, and may do everything.
     const can: Asking<unknown>['can'] = (verb, entry, field) =>
       model.page?.can(team, name, { verb, entry, field }) ?? true
     const options = optionsOf(
@@ -83,7 +83,8 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
       return Object.assign(scope === undefined ? whole : whole.in(scope), { can })
     }
     if (encrypted === undefined) return openWith()
-    // An encrypted collection is a function of the keys. It wraps the data type, or else the codec.
+    // For an encrypted collection, the app gets a function that it calls with its encryption keys.
+    // The encryption wraps the collection's data type (`of`), or its codec if it has no data type.
     const [option, inner] = options.of ? ['of', options.of] : ['codec', options.codec]
     return (keys: Keys) => openWith({ [option]: encrypted(inner as never, keys) })
   }

@@ -29,8 +29,9 @@ export const isAsynchronyError = (error: unknown): error is StoreError =>
   error instanceof StoreError && error.details['schema'] === 'asynchronous'
 
 /**
- * Returns the error for a schema that has answered with a promise. Zod also does that if a
- * refinement throws, and its own `safeParse` tells the two cases apart.
+ * Returns the error for a schema that has answered with a promise. Usually such a schema is
+ * asynchronous. But Zod also returns a promise if a synchronous refinement throws. So Zod's
+ * `safeParse` is run, which throws a different error in each case.
  */
 function errorBehindPromise(schema: StandardSchemaV1, value: unknown): Error {
   try {
@@ -45,7 +46,10 @@ function errorBehindPromise(schema: StandardSchemaV1, value: unknown): Error {
   })
 }
 
-/** Finds each key `__proto__`. Zod and Valibot skip it, so a map could have any value under it. */
+/**
+ * Finds each key `__proto__`. Zod and Valibot do not validate that key, so a writer could otherwise
+ * store any value under it.
+ */
 function protoPathsIn(value: unknown, seen: Set<unknown>): readonly (readonly string[])[] {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value))
     return []

@@ -74,6 +74,7 @@ export function questionOf(verb: Verb, entry?: AskedEntry, field?: string | numb
   return {
     verb,
     entry: typeof entry === 'object' || entry === undefined ? entry : { id: entry },
+    // `can` may be used as the callback of `filter`, which passes an index here.
     field: typeof field === 'number' ? undefined : field
   }
 }

@@ -39,6 +39,8 @@ export function enforceRules(
     if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
+  // `rememberFields` fills this map with the fields that earlier models had, so that the validator
+  // can tell a dropped field from one that only a later deploy will know.
   const earlier: EarlierFields = new Map()
   if (rules.model) void rememberFields(peer, rules.model, earlier, { signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.

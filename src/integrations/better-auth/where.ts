@@ -12,7 +12,10 @@ export interface Condition {
   readonly mode?: 'sensitive' | 'insensitive' | undefined
 }
 
-/** A row must meet all conditions without `OR`, and one of those with it. */
+/**
+ * A row must meet every condition whose `connector` is not `OR`. If some have `OR`, it must also
+ * meet at least one of those.
+ */
 export type Where = readonly Condition[]
 
 type Operator =
@@ -78,7 +81,10 @@ export function compareValues(a: unknown = null, b: unknown = null): number {
   return (a as string) < (b as string) ? -1 : 0
 }
 
-/** The values that a field must have one of, if the condition names them. */
+/**
+ * Returns the values that an `eq` or `in` condition allows for its field, or `undefined` if the
+ * condition lists none.
+ */
 export function valuesOf({ operator = 'eq', value }: Condition): readonly unknown[] | undefined {
   if (operator === 'in') return [value].flat()
   return operator === 'eq' && value !== null ? [value] : undefined

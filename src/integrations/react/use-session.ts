@@ -17,8 +17,8 @@ interface Shared {
   /** The options of the first call, with which the session was opened. */
   readonly first: PageOptions
   /**
-   * These two functions are from the latest render that had them, since they may have a newer
-   * token.
+   * `headers` and `logOut` are taken from the latest render that has passed them, because those
+   * closures may hold a newer login token than the ones in `first`.
    */
   headers?: PageOptions['headers']
   logOut?: PageOptions['logOut']

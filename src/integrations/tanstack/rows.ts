@@ -77,7 +77,8 @@ export class RowShape {
 
   /**
    * Throws if the values of a data type cannot be rows, judging by the value of an empty entry. A
-   * register that begins as `null` tells nothing of its later values, and passes.
+   * data type whose empty value is `null`, such as a register, passes, because that tells nothing
+   * of its later values.
    */
   checkFits(type: DataType<unknown> | undefined): void {
     const shapeError = this.shapeError(type?.read({ values: [], children: new Map() }) ?? {})

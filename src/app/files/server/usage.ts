@@ -1,7 +1,9 @@
 /**
- * The storage quota of each user's files. The storage is listed once a minute for a user, and an
- * upload reserves its bytes from its beginning, so concurrent uploads cannot exceed the quota. A
- * new upload gets `ERR_QUOTA` only if the stored files leave no space for it. If it is only the
+ * The storage quota of each user's files. To learn a user's usage, the server lists her stored
+ * files, and reuses that *listing* for a minute. An upload reserves its bytes when it begins, so
+ * concurrent uploads cannot exceed the quota.
+ *
+ * A new upload gets `ERR_QUOTA` only if the stored files leave no space for it. If it is only the
  * reservations of other uploads that leave none, the user's own *stalled* uploads are dropped,
  * which are those whose reservation has expired. If that is not enough, the new upload is told to
  * try again later. A *group* is the list that a file belongs to, such as a team's.
@@ -27,7 +29,10 @@ export interface TeamQuota {
 /** The bytes of a user's files, by the names of their groups. */
 type Groups = ReadonlyMap<string, number>
 
-/** What the teams of an app know of groups. A user is the first segment of a path. */
+/**
+ * The calls to the app's teams, which know the quota that each group counts against. A `user` is
+ * named as in the first segment of her files' paths.
+ */
 export interface TeamQuotas {
   /** Resolves when `quotaOfGroup` knows the group. */
   prepare(group: string): Promise<void>
@@ -66,9 +71,15 @@ const groupNameOf = (path: string): string => nameOf(groupOf(path)) ?? ''
 class UserUsage {
   /** The reservations of the uploads that have begun, by path. */
   readonly unfinished = new Map<string, Reservation>()
-  /** Signed URLs of uploads that were cancelled. Nobody can revoke them. */
+  /**
+   * Cancelled uploads that got a signed URL, with which a browser writes straight to S3. Such a URL
+   * cannot be revoked, so the file may still arrive until the URL expires.
+   */
   cancelled: (readonly [path: string, upload: Reservation])[] = []
-  /** An emptied group stays until the next listing, so that its team hears of that. */
+  /**
+   * The user's bytes in each group. An emptied group stays with 0 until the next listing, so that
+   * its team's quota is told of the 0.
+   */
   groups = new Map<string, number>()
   listing: Promise<void> | undefined
   listedAt = -Infinity
@@ -121,8 +132,8 @@ export class Usage {
     let inaccessibleBytes = 0
     const storedBytes = (): number =>
       teamQuota?.bytes() ?? sumOfGroups(this.#ownGroups(usage)) - inaccessibleBytes
-    // If this path was announced before with more bytes, the URL of S3 that was signed then can
-    // still be used. So the larger size counts.
+    // If this path was announced before with more bytes, the upload URL that was signed then still
+    // works. So the larger size counts.
     const neededBytes = (): number =>
       countedBytes(Math.max(bytes, unfinished.get(path)?.bytes ?? 0))
     const isFull = (): boolean => storedBytes() + neededBytes() > bytesMax

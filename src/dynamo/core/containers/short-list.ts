@@ -1,8 +1,8 @@
 /**
  * Array helpers for the short lists that every request makes, tuned for V8. `push`, spread and
  * `filter` would reserve space for sixteen more items each time. The built-in `map` and `filter`
- * return another kind of array once V8 has optimized them, which forces it to recompile their
- * callers.
+ * return arrays with another internal representation once V8 has optimized them, and V8 must then
+ * recompile the code that uses those arrays.
  */
 
 export const none: readonly never[] = []

@@ -194,7 +194,10 @@ export function termsOf(ticket: Uint8Array | undefined): TicketTerms | undefined
   }
 }
 
-/** The signed bytes are bound to their purpose, the cluster and the peer. */
+/**
+ * Returns the bytes that an issuer signs. They name their purpose, the cluster and the peer, so
+ * that the signature is of no use for anything else.
+ */
 function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8Array {
   const out = new Writer(128)
   out.string(1, 'dynamesh ticket 1')
@@ -205,7 +208,10 @@ function signingBytes(cluster: string, peer: PeerId, terms: TicketTerms): Uint8A
   return out.finish()
 }
 
-/** The terms whose fields follow the signatures. */
+/**
+ * Writes the terms whose field numbers are above that of the signatures. Fields are written in
+ * ascending order, so these come last in a ticket. The signature covers them all the same.
+ */
 function writeLaterTerms(out: Writer, { limits, barsOlderPeers }: TicketTerms): void {
   for (const [index, name] of limitNames.entries())
     out.uint(FIRST_LIMIT + index, limits?.[name] ?? 0)

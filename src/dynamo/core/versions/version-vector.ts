@@ -2,9 +2,10 @@
  * A version vector: for every actor, how many of its writes are known, none left out (the paper,
  * section 4.4, calls it a vector clock).
  *
- * `{ a: 3 }` stands for the write events a:1, a:2 and a:3. A set with holes needs loose dots
- * besides: see `causal-context.ts`. Vectors are never changed in place, and their actors are kept
- * in ascending order, so that equal sets look equal.
+ * `{ a: 3 }` stands for the write events a:1, a:2 and a:3. It cannot express a set with a hole,
+ * such as a:1 and a:3. For that, `causal-context.ts` adds a list of single events. Vectors are
+ * never changed in place, and their actors are kept in ascending order, so that equal sets look
+ * equal.
  */
 import type { Actor } from '../identifiers.ts'
 
@@ -13,9 +14,10 @@ export interface VectorEntry {
   /** Its writes from 1 up to this one are known; 0 where only later ones are. */
   readonly counter: number
   /**
-   * When the actor was last active: it wrote, or one of its values was superseded. A logical clock
-   * per key: each write is stamped one above the highest stamp that its coordinator knows. Only
-   * decides which entries are truncated first.
+   * When the actor was last active: it wrote, or one of its values was superseded. This is a
+   * logical clock for each key: a write is stamped one above the highest stamp that its coordinator
+   * knows. Its only use is that a vector which has grown too large drops the entries with the
+   * lowest stamps.
    */
   readonly stamp: number
 }

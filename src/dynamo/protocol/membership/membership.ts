@@ -301,7 +301,8 @@ export class Membership extends Machine<MembershipDependencies> {
    * brings what came since.
    */
   *#membersArrived(from: PeerId, members: readonly MemberRecord[]): Task {
-    // Requests wait for the members, and must find the new connection ready.
+    // Waiting requests go on as soon as the members are known. So the merge is put off to a later
+    // step, by which the other machines have heard of the new connection too.
     yield* this.io.sleep(0)
     if (this.#firstExchange !== undefined) this.#firstExchange = { with: from }
     yield* this.#recordsArrived(from, members)
@@ -358,9 +359,10 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   #onViewsEqual(from: PeerId): void {
-    // A sender that is in no view is a transient client. It waits for a digest from this peer to
-    // end its first exchange. The one that it was sent on connecting may be lost, and the periodic
-    // exchanges never pick a transient client. So this peer sends its digest back.
+    // A sender that is not in this view, although the views are equal, is a transient client. It
+    // waits for a digest from this peer to end its first exchange. The one that it was sent on
+    // connecting may be lost, and the periodic exchanges never pick a transient client. So this
+    // peer sends its digest back.
     const isSelfMember = this.shared === this.#view
     if (isSelfMember && this.#view.get(from) === undefined) this.compare(from)
     // If one of the two peers has left the cluster, the equal views prove that the other knows so.
@@ -373,8 +375,9 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   /**
-   * Confirms their departure to the members that have left. Each stops when it gets its own digest
-   * back, so that is sent only once the view is durable.
+   * Confirms to the members that have left that this peer knows so. Each of them stops once it gets
+   * a digest equal to its own. So the digest is sent only when the view is durable, or a crash here
+   * could forget the departure.
    */
   #confirmDepartures(): void {
     if (!this.#writer.isAllDurable) return
@@ -448,7 +451,8 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   #endFirstExchange(): void {
-    // A client's view may differ for ever, because nobody takes its records.
+    // A client does not wait for equal views. No member takes its record, so they may differ for
+    // ever.
     if (this.dependencies.gate.isClient) this.#notifyIfJoining()
     if (this.#firstExchange === undefined) return
     this.#firstExchange = undefined
@@ -545,7 +549,8 @@ export class Membership extends Machine<MembershipDependencies> {
   /** Signs and stores a new own record. It is sent once the write has ended, durable or not. */
   #publishOwnRecord(done?: () => void): void {
     const { signer, configuration } = this.#options
-    // Only the serving ring has former placements, and this peer is no longer in it.
+    // A former weight and zone matter only in the serving ring, and a peer that is joining or has
+    // left is not in that ring.
     if (this.status === 'joining' || this.status === 'left')
       this.#own = { ...this.#own, former: undefined }
     const { incarnation, status, weight, durable, zone, former, replica } = this.#own
@@ -560,7 +565,7 @@ export class Membership extends Machine<MembershipDependencies> {
         zone,
         replica,
         addresses: this.#addresses,
-        // The former placement is encoded as the last address, so it needs one's place.
+        // The former placement is encoded as one more address, so the real ones leave space for it.
         ...(former && { former, addresses: this.#addresses.slice(0, memberAddressesMax - 1) }),
         ending: isGone(status) ? nextDepartureNumber(this.#view.lastDepartureNumber) : 0
       },

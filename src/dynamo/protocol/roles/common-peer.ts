@@ -87,7 +87,8 @@ export interface RingPeerOptions
   /** The weight and zone to move to from those in `own`. @default no change */
   readonly placement?: Placement | undefined
   /**
-   * The first *epoch* that no earlier run has reserved. Each new copy of a key gets such a number.
+   * The first *epoch* that no earlier run has reserved. Each new copy of a key gets the next epoch,
+   * which makes it a new actor in the key's vector clock.
    */
   readonly epochLease: number
   /** The digest of the last ring whose transfers had ended here, or empty. */
@@ -178,14 +179,15 @@ export abstract class CommonPeer implements Routing {
    */
   heldSiblingsMax: number = heldSiblingsMax
   /**
-   * True if this peer finds the other members at relays alone. Such a peer never joins. It founds a
-   * ring, which merges with the rings that it meets.
+   * True if this peer finds the other members at relays alone. Such a peer does not wait to join an
+   * existing ring. It starts a ring of its own, which merges with those of the peers that it meets.
    */
   readonly meetsAtRelays: boolean
   readonly hasMailbox: boolean
   readonly writeCheck: WriteCheck
   /** The log of protocol violations by other peers. */
   readonly witness: Witness
+  /** Detects two different values under one dot. */
   readonly equivocations: Equivocations
   /** Admits peers by their tickets. `revocations`, `cutoffs` and `islands` can end a ticket. */
   readonly gate: Gate
@@ -201,7 +203,10 @@ export abstract class CommonPeer implements Routing {
   readonly viewPolling: ViewPolling
   /** Notices that the cluster was rebuilt with new servers under the same name. */
   readonly recognition: Recognition
-  /** The open puts of this peer's callers. The fields after it choose their coordinators. */
+  /**
+   * The open puts of this peer's callers. The next five fields choose the puts' coordinators, limit
+   * their retries, and keep their order.
+   */
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
   readonly affinity: Affinity | undefined
   readonly health: CoordinatorHealth
@@ -219,6 +224,7 @@ export abstract class CommonPeer implements Routing {
   readonly absence: Absence
   readonly damaged: DamagedRows
   readonly wireVersions: WireVersions = new WireVersions()
+  /** Remembers which partitions are orphaned, so that a reader learns that data may be missing. */
   readonly orphans: Orphans = new Orphans()
   protected readonly damagedAtStart: readonly Uint8Array[]
 
@@ -273,7 +279,10 @@ export abstract class CommonPeer implements Routing {
     for (const put of [...this.puts.values()]) put.resume()
   }
 
-  /** Call when the caller has stopped waiting. It gets no `settle` effect. */
+  /**
+   * Call when the caller has stopped waiting. The call then gets no `settle` effect, by which its
+   * result would have been delivered.
+   */
   abandon(call: number): void {
     this.reads.byCall.get(call)?.end()
     this.puts.get(call)?.end()
@@ -372,8 +381,8 @@ export abstract class CommonPeer implements Routing {
     this.followers.disconnected(peer)
     for (const lease of this.watches.leases.values()) lease.unsent(peer)
     this.rooms.review(peer)
-    // A put may still be waiting for a suspected peer, which could have answered on that
-    // connection.
+    // A put may go on waiting for a peer that is suspected to be down, as long as an answer can
+    // still come over their connection. That connection is gone now.
     for (const put of this.puts.values()) put.unreachable(peer)
   }
 
@@ -403,7 +412,10 @@ export abstract class CommonPeer implements Routing {
 
   abstract viewsAgreed(): void
 
-  /** Called when the disk turns out to be an older state of itself. */
+  /**
+   * Called when this peer's storage turns out to have been rolled back, as by a restore from a
+   * backup. `replica` is its new replica id.
+   */
   abstract rolledBack(replica: ReplicaId): void
 
   reachabilityChanged(peer: PeerId, reachable: boolean): void {

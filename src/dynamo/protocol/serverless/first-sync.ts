@@ -3,8 +3,8 @@
  * another member had. Until that download ends, its lists are reported as incomplete.
  *
  * The difficulty is to know who must download from whom. Ada, who founded the group, opens the same
- * link as her friend Ben, so neither device knows whether it is the newcomer. So the smaller
- * replica downloads from the larger, as in union by size:
+ * link as her friend Ben, so neither device knows whether it is the newcomer. The rule is that the
+ * replica with fewer keys is the newcomer, and downloads from the larger one:
  *
  * 1. A new replica's *origin*, the name of the data set that it holds, is its own replica id.
  * 2. A Merkle exchange begins with the sender's origin and number of keys (`SyncSource`).
@@ -32,7 +32,10 @@ import { earlierOrigin, hasBeenWhole, syncedRow, type Synced } from './sync-rows
 
 const awaitedRow = rowCodec('an unfinished download', { origin: hex(1, 8), keys: uint(2) })
 
-/** Members who stay online together agree every few seconds, which is not worth a commit each. */
+/**
+ * The shortest time between two writes of the last sync's time. Members who stay online together
+ * finish an exchange every few seconds, which is not worth a commit each.
+ */
 const storeEveryMs = 60_000
 
 export interface FirstSyncDependencies {
@@ -104,8 +107,9 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   }
 
   /**
-   * The rows that are not durable yet. Received copies take them into their batch, so that no crash
-   * leaves the copies without them.
+   * The rows with this class's state, if they are not durable yet. They are added to each batch
+   * that stores received copies. Otherwise a crash could leave half a download on the disk, without
+   * the row that says that it is unfinished.
    */
   get unstoredRows(): readonly BatchOperation[] {
     return this.#isStored ? none : this.rows()
@@ -138,12 +142,18 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     if (source !== undefined && this.#storesAllWith(from)) this.awaitIfLarger(source)
   }
 
-  /** Call when a member hands copies over. It may have them as hints, which follow no exchange. */
+  /**
+   * Call when a member hands copies over. That can happen without a Merkle exchange, and so without
+   * `offered`, if the member delivers hints.
+   */
   receiving(from: PeerId, source: SyncSource): void {
     if (this.#storesAllWith(from)) this.awaitIfLarger(source)
   }
 
-  /** Call when this peer has all that the member had. Only a full replica tells a `source`. */
+  /**
+   * Call when this peer has all that the member had. `source` is `undefined` unless the member is a
+   * full replica.
+   */
   received(from: PeerId, source: SyncSource | undefined): void {
     if (source !== undefined && this.#storesAllWith(from)) this.receivedAll(source)
   }
@@ -174,7 +184,8 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   /** True if a finished exchange with this source makes its origin this replica's own. */
   #takesOriginOf({ origin, keys, awaited }: SyncSource): boolean {
     const isAsLarge = awaited === undefined && keys >= this.#announcedKeys
-    // Of two equal replicas, neither has awaited the other. The lower name breaks the tie.
+    // If two replicas have equally many keys, neither has awaited the other. Both then settle on
+    // the origin that sorts first.
     if (this.#awaited === undefined) return isAsLarge && origin < this.#origin
     // A source that is still downloading is incomplete, so its origin is not taken. The exception
     // is a source that awaits this very replica. That happens if both have grown while their sizes
@@ -215,7 +226,10 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     })
   }
 
-  /** True if both peers store everything, as a member that is leaving still does. */
+  /**
+   * True if this peer and `peer` are both full replicas. The serving ring decides, because it still
+   * has a member that is leaving.
+   */
   #storesAllWith(peer: PeerId): boolean {
     const { routing } = this.dependencies
     const { serving } = routing.rings()

@@ -5,8 +5,8 @@
  *
  * For each kind, one dirty bit says that such a holder may lack some write. The bits are stored in
  * the batch of each write, so they are right after a crash too. A write is *shared* once another
- * member acknowledges it, or a mailbox has it. Writes that nobody has acknowledged are shared once
- * a Merkle exchange with a member has ended.
+ * member acknowledges it, or a mailbox has it. A write that nobody has acknowledged, such as one
+ * made offline, counts as shared once a Merkle exchange with a member has ended.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { none } from '../../core/containers/short-list.ts'
@@ -194,16 +194,20 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
     return this.dependencies.routing.isDurable(peer) ? this.#allBacklogs : [this.#memberBacklog]
   }
 
-  /** If this write fails, the next run says "not shared" until it meets a member. */
+  /**
+   * Stores the dirty bits if one of them has been cleared. A failure is harmless: the next run then
+   * reports "not shared" until it meets a member.
+   */
   #storeIfClean(changed: readonly Backlog[]): void {
     if (changed.some(({ isDirty }) => !isDirty)) spawn(this.io.write([this.row()]))
   }
 }
 
 /**
- * Returns true if a change of a member's record means that its copies are gone. A browser is
- * evicted for a mere absence, but a server only when it is gone for good. A new replica id means
- * that the storage was emptied or rolled back.
+ * Returns true if a change of a member's record means that its copies are gone. An eviction counts
+ * only for a server, which is evicted when it is gone for good. A browser is evicted for a mere
+ * absence, and still has its copies. A new replica id means that the storage was emptied or rolled
+ * back.
  */
 function losesCopies(before: MemberRecord | undefined, after: MemberRecord | undefined): boolean {
   if (after?.status === 'leaving' || after?.status === 'left') return true

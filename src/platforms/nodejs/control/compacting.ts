@@ -18,9 +18,10 @@ export async function compact(storage: Storage, signal: AbortSignal): Promise<vo
   await rewriteAll()
   // One pass is not enough. It turns LevelDB's write-ahead log into a table file, which still has
   // each deleted value beside its delete marker. LevelDB rewrites a table of its lowest level only
-  // in order to merge an overlapping table into it. So this makes such a table, by one more commit,
-  // which deletes nothing. Like any commit, it rewrites the row with the storage's byte count. That
-  // row is in the first table too, so the two tables overlap, and the second pass merges them.
+  // in order to merge an overlapping table into it. So one more commit is made, which deletes
+  // nothing, only to produce a second table. Like any commit, it updates the row that holds the
+  // storage's byte count. That row is in the first table too, so the two tables overlap. The second
+  // pass merges them, and drops the deleted values.
   await storage.write([{ type: 'delete', key: noRow }])
   await rewriteAll()
 }

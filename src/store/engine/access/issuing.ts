@@ -75,7 +75,8 @@ export function issuedTicket(
     )
   return ticketText({
     ticket,
-    // Members share this key, with which they authenticate the contexts that callers get.
+    // With this key, members authenticate the contexts that they hand to callers. It is derived
+    // from the authority's key, so all members get the same one. A client does not get it.
     contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts')))
   })
 }

@@ -4,12 +4,13 @@
  * left. The current one (`held`) is stored, so a peer that starts offline knows its role and
  * grants.
  *
- * Tabs that share the peer each have a `ticket` function, and their logins may differ. A ticket
- * becomes the current one (is *adopted*) in three ways:
+ * Each tab that shares the peer has a `ticket` function, by which the app fetches a ticket, and the
+ * tabs' logins may differ. A ticket becomes the current one (is *adopted*) in three ways:
  *
- * - `#answerOf`: any tab gives a valid ticket with all rights of the current one.
- * - `#adoptFrom`: a tab calls `renewTicket()`, as after a sign-out. Its ticket may have fewer rights.
- * - `#adoptBest`: a fetch has brought neither, and `ticket-choice.ts` picks among the answers.
+ * - `#answerOf`: any tab gives a valid ticket with all rights of the current one. - `#adoptFrom`: a
+ * tab calls `renewTicket()`, as after a sign-out. Its ticket may have fewer rights. - `#adoptBest`:
+ * a fetch has brought no ticket in either of those ways, and `ticket-choice.ts` picks among the
+ * answers.
  *
  * A *cutoff* is an operator's order that ends all tickets issued until some time. A *label* on a
  * grant tells the app's validator who the holder is. In a *takeover*, this tab starts the peer in
@@ -165,8 +166,8 @@ export class TicketHolder {
     // an older tab without a login takes over. Its ticket must not replace hers. So a valid stored
     // ticket stays, and this tab's ticket is adopted only if it loses no right (`#answerOf`).
     const keepsStoredTicket = isTakeover && this.#sources.hasFunction && this.#isValid(this.held)
-    // The backoff would soon begin a full fetch, which could replace the stored ticket with that of
-    // this tab after all.
+    // The initial backoff is cleared. Otherwise its timer would soon run `#adoptBest`, which could
+    // replace the stored ticket with that of this tab after all.
     if (keepsStoredTicket) this.#backoffMs = 0
     const fetching = keepsStoredTicket
       ? this.#ask(this.#preferredTab).then(() => undefined)
@@ -294,7 +295,10 @@ export class TicketHolder {
     )
   }
 
-  /** Refuses a clear that would delete the holder's own entries, and then fail at another's. */
+  /**
+   * Refuses to clear a list in which the holder may write only her own entries. The clear would
+   * delete some of hers, and then fail halfway at an entry of somebody else.
+   */
   mustGrantClearing(list: Uint8Array): void {
     if (!this.#grantsOnlyOwn(itemKey(list, Uint8Array.of(0)))) return
     throw new StoreError(
@@ -561,8 +565,9 @@ export class TicketHolder {
 }
 
 /**
- * True if a grant's *label*, which tells the app's validator who the holder is, has changed. A team
- * that the user has joined does not count, because an earlier ticket grants nothing there.
+ * True if a grant's *label*, which tells the app's validator who the holder is, has changed. A new
+ * grant, as for a team that the user has just joined, is no change: no server can have an earlier
+ * label for it.
  */
 function changesLabel(before: TicketTerms, after: TicketTerms): boolean {
   const labelled = ({ grants }: TicketTerms): readonly (readonly [string, string])[] =>

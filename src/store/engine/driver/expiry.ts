@@ -52,10 +52,10 @@ export class Expiry {
   #jumpedAtMs: number | undefined
   /**
    * The wall time up to which a cluster's only server may delete, judged by the time since its
-   * earlier start (`earlier-start.ts`). If that was yesterday, the clock is plausible, and this is
-   * the time of the present start. If it seems a year ago, the clock may be wrong, and this is the
-   * time of the earlier start. It is 0 if the comparison proves nothing. The first sweep that finds
-   * a value sets it. Other peers leave it unset.
+   * earlier start (`earlier-start.ts`). If that start was yesterday, the clock is plausible, and
+   * the field holds the time of the present start. If it seems a year ago, the clock may be wrong,
+   * and the field holds the time of the earlier start. It is 0 if the comparison proves nothing.
+   * The first sweep that finds a value sets it. Other peers leave it unset.
    */
   #confirmedMs: number | undefined
   /** The trusted wall time at which the next sweep is due. */
@@ -131,7 +131,8 @@ export class Expiry {
 
   /**
    * Scans the expiry index in the order of time, deletes what is due, and returns when to sweep
-   * again. A due row stays until its delete has arrived here, so failures are retried.
+   * again. A due row stays in the index until this replica has stored the key's delete, so the next
+   * sweep retries a delete that has failed.
    */
   async #sweep(): Promise<number> {
     const { storage, protocol, driver, ringPeer } = this.#dependencies

@@ -19,11 +19,11 @@
  * An edit (`PendingEdit`) goes through these steps:
  *
  * 1. `PendingEdits.during` puts it into the queue of its key, and the *readers* of each mirror,
- *    which are its watches and live values, are told.
- * 2. It gets its result, at once or after a read of the *owners*, the peers that store the key. It
- *    is sent to the *running peer*, which may be in another tab.
- * 3. It *arrives* in a mirror when that mirror gets the write, and is then no longer shown on top.
- * 4. It leaves the queue when its call has ended.
+ * which are its watches and live values, are told. 2. It gets its *result*, which is the entry as
+ * it is after the edit, at once or after a read of the *owners*, the peers that store the key. The
+ * edit is then sent to the *running peer*, which may be in another tab. 3. It *arrives* in a mirror
+ * when that mirror gets the write, and is then no longer shown on top. 4. It leaves the queue when
+ * its call has ended.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -80,9 +80,10 @@ export class PendingEdit {
   /** False until `item` is what the edit writes. No later edit may build on it before. */
   isFinal = false
   /**
-   * Only for a put: computes its final value without waiting for the owners. The put replaces the
-   * result of the `previous` edit, or else the siblings that a mirror has `stored`. If neither is
-   * known, the put stays unfinished.
+   * A put normally reads the owners first, to learn which siblings it replaces. This function,
+   * which only a put has, makes it final without that read. The put then replaces the result of the
+   * `previous` edit, or else `stored`, the siblings that a mirror has. If neither is known, the put
+   * stays unfinished.
    */
   finalizeNow:
     | ((previous: PendingEdit | undefined, stored: Siblings | undefined) => void)
@@ -254,7 +255,8 @@ export class PendingEdits {
   }
 
   /**
-   * Call when a mirror has got an item. If it has an edit, it also has the edits before that one.
+   * Call when a mirror has got an item. If the item contains one of this tab's edits, that edit and
+   * all earlier ones of the key count as arrived.
    */
   onItem(mirror: Mirror, key: string, item: ViewItem): void {
     const queue = this.#queues.get(key)
@@ -267,8 +269,8 @@ export class PendingEdits {
   /**
    * Marks the edits that some mirror has received as received by a new mirror too. Say that Ada's
    * edit has arrived, her other tab has overwritten it, and she then opens a new list. That list's
-   * mirror will never see the request id of her first edit, which would otherwise hide the newer
-   * value.
+   * mirror will never see the request id of her edit. Without this mark, the list would show her
+   * edit in place of the newer value.
    */
   onNewMirror(mirror: Mirror): void {
     for (const queue of this.#queues.values())

@@ -38,7 +38,9 @@ export class Mirrors {
    */
   readonly #mirrors = new Map<string, readonly Mirror[]>()
   readonly #subjectsOfRendered = new WeakMap<Rendered, Subject>()
-  /** By list, when a live value has last shown a change, by the servers' clock. */
+  /**
+   * For each list, the time on the servers' clock at which a live value has last shown a change.
+   */
   readonly #changedAtMs = new RecentMap<string, number>(changedListsMax)
 
   constructor(engineLink: EngineLink) {
@@ -147,9 +149,9 @@ export class Mirrors {
     // other readers have begun may not have it yet, or may have a smaller limit. So it catches up
     // first.
     if (isShared) catchUp()
-    // The first result must be real data, and not just the first pages of a download
-    // (`isFirstLoad`). A shared mirror must also have loaded enough items for this watch's limit
-    // (`isGrowing`).
+    // The first result waits while the mirror has only the first pages of a download
+    // (`isFirstLoad`). It also waits while a shared mirror is still loading the further items that
+    // this watch's limit asks for (`isGrowing`).
     const hasFirstState = (): boolean =>
       projection.snapshot().isKnown &&
       !projection.isFirstLoad &&

@@ -16,7 +16,10 @@ import { withSmallTexts } from '../../sync/requests/sealed-results.ts'
 import { mapped } from '../../engine/runtime/iterators.ts'
 import { textOf } from '../../support/text.ts'
 
-/** Names the form of a cursor, and keeps its text from being empty. */
+/**
+ * The prefix of a cursor's text. It versions the format, and makes sure that the text is never
+ * empty.
+ */
 const cursorMark = 'c1.'
 
 export function listChanges(
@@ -53,8 +56,8 @@ function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
     values,
     texts,
     siblings,
-    // The context is made only on demand. That takes longer than all the rest, and most readers of
-    // a feed never write.
+    // The context is sealed only on demand, because sealing takes longer than all the rest, and
+    // most readers of a feed never write.
     get context() {
       return result.context
     }

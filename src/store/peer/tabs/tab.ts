@@ -602,6 +602,7 @@ export class Tab implements Relinking {
       if (isLockFree || this.#leaderlessTicks * tickMs >= leaderWaitMs) this.#stopWithError(noTab())
     }
     const { origin, name } = this.platform
+    // With 'give up' the request does not wait. It only tells `check` whether the lock was free.
     origin.requestLock(name, 'give up', check).ended.catch(() => this.#stopWithError(noTab()))
   }
 

@@ -5,8 +5,8 @@
  *
  * A *session* is a client's virtual connection to one member. An envelope of the kind `hello` opens
  * it, `frame` carries a message, and `closed` ends it. The session's number tells it from an
- * earlier one. An envelope's `peer` is the far end, so the gateway replaces it when it passes the
- * envelope on.
+ * earlier one. An envelope's `peer` names the receiver on the way to the gateway, and the gateway
+ * replaces it by the sender.
  */
 import { isStoreError } from '../../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -39,8 +39,8 @@ export class Gateway {
     const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
     const isConnectedMember = direct.has(member) && ringPeer.gate.members.has(member)
     if (!isConnectedMember) {
-      // In a large cluster the member may only be *distant*, which means dialled on demand. A ping
-      // has it dialled for the client's next attempt.
+      // In a large cluster a server keeps no connection to *distant* members, and dials them on
+      // demand. A ping starts that dial, so that the client's next attempt can succeed.
       if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello')
         this.#dependencies.handlers.step(() => ringPeer.detector.ping(member))
       return kind === 'closed' ? undefined : this.#tellClientClosed(client, member, session)
@@ -110,7 +110,10 @@ export class Gateway {
   }
 }
 
-/** A frame that cannot be read here is left to the member, which may be of a later release. */
+/**
+ * Returns the client's request in an envelope, if it has one. A frame that cannot be decoded here
+ * is no error, because the member that gets it may run a later release and understand it.
+ */
 function requestIn({ kind, bytes }: Envelope): ClientRequest | undefined {
   try {
     const message = kind === 'frame' ? readMessage(bytes) : undefined
