@@ -9,7 +9,7 @@
  * 1. A new replica's *origin*, the name of the data set that it holds, is its own replica id.
  * 2. A Merkle exchange begins with the sender's origin and number of keys (`SyncSource`).
  * 3. If the sender is larger and has another origin, this replica *awaits* that origin, and is
- * `partial`. It tells others what it awaits, so those who copy from it wait too.
+ *    `partial`. It tells others what it awaits, so those who copy from it wait too.
  * 4. After a finished exchange with that origin, it adopts the origin, and is `complete`.
  *
  * The state is `none` until the first exchange has finished. A *mailbox*, the group's data at a

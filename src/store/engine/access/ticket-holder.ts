@@ -7,10 +7,11 @@
  * Each tab that shares the peer has a `ticket` function, by which the app fetches a ticket, and the
  * tabs' logins may differ. A ticket becomes the current one (is *adopted*) in three ways:
  *
- * - `#answerOf`: any tab gives a valid ticket with all rights of the current one. - `#adoptFrom`: a
- * tab calls `renewTicket()`, as after a sign-out. Its ticket may have fewer rights. - `#adoptBest`:
- * a fetch has brought no ticket in either of those ways, and `ticket-choice.ts` picks among the
- * answers.
+ * - `#answerOf`: any tab gives a valid ticket with all rights of the current one.
+ * - `#adoptFrom`: a tab calls `renewTicket()`, as after a sign-out. Its ticket may have fewer
+ *   rights.
+ * - `#adoptBest`: a fetch has brought no ticket in either of those ways, and `ticket-choice.ts`
+ *   picks among the answers.
  *
  * A *cutoff* is an operator's order that ends all tickets issued until some time. A *label* on a
  * grant tells the app's validator who the holder is. In a *takeover*, this tab starts the peer in

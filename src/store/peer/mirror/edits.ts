@@ -19,11 +19,12 @@
  * An edit (`PendingEdit`) goes through these steps:
  *
  * 1. `PendingEdits.during` puts it into the queue of its key, and the *readers* of each mirror,
- * which are its watches and live values, are told. 2. It gets its *result*, which is the entry as
- * it is after the edit, at once or after a read of the *owners*, the peers that store the key. The
- * edit is then sent to the *running peer*, which may be in another tab. 3. It *arrives* in a mirror
- * when that mirror gets the write, and is then no longer shown on top. 4. It leaves the queue when
- * its call has ended.
+ *    which are its watches and live values, are told.
+ * 2. It gets its *result*, which is the entry as it is after the edit, at once or after a read of
+ *    the *owners*, the peers that store the key. The edit is then sent to the *running peer*, which
+ *    may be in another tab.
+ * 3. It *arrives* in a mirror when that mirror gets the write, and is then no longer shown on top.
+ * 4. It leaves the queue when its call has ended.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'

@@ -2,12 +2,14 @@
  * One tab's use of the peer that all tabs share, from `createPeer` to `stop`. The *leader* is the
  * tab that runs that peer, whose code is the *engine*. A tab goes through these steps:
  *
- * 1. It enters the leader election (`election.ts`), whose events this class handles. 2. Until it
- * first reaches a leader, it is *early*: it reads straight from the database (`early-reads.ts`),
- * or, if the device has none yet (a *first visit*), from the group's mailbox (`first-visit.ts`). 3.
- * If it wins, it loads the engine and starts the peer (`#lead`). 4. It gets a *route* to each new
- * leader, itself included, and repeats its unanswered calls over that route (`#onRouteChanged`,
- * `open-calls.ts`). 5. It stops, after a grace period for those calls.
+ * 1. It enters the leader election (`election.ts`), whose events this class handles.
+ * 2. Until it first reaches a leader, it is *early*: it reads straight from the database
+ *    (`early-reads.ts`), or, if the device has none yet (a *first visit*), from the group's mailbox
+ *    (`first-visit.ts`).
+ * 3. If it wins, it loads the engine and starts the peer (`#lead`).
+ * 4. It gets a *route* to each new leader, itself included, and repeats its unanswered calls over
+ *    that route (`#onRouteChanged`, `open-calls.ts`).
+ * 5. It stops, after a grace period for those calls.
  *
  * In this file, a *link* is a group's invite link. A new link gives the peer new options, so a
  * leader has to start the peer again. Only the type `EngineLink` is something else: the channel to
