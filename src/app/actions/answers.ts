@@ -3,8 +3,8 @@
  * stores: a refusal, or the entries that the action has changed.
  *
  * An answer and the entries that its action has changed arrive by different watches, in either
- * order. Say that Ada's page shows her approval of an expense while that action waits. If the
- * action left the waiting ones as soon as its answer came, the page could show the old, unapproved
+ * order. Say that Ada's page shows her approval of an expense while that action waits. If the page
+ * dropped that optimistic approval as soon as the answer came, it could show the old, unapproved
  * expense for a moment. So the tab first reads those entries, which brings the page's live queries
  * of them up to date, and only then shows the answer.
  *
@@ -94,7 +94,8 @@ export class Answers {
     this.#watch = undefined
     if (from === undefined) this.error = undefined
     else {
-      // The listener is called within `subscribe`, when this call is not over yet.
+      // `subscribe` calls the listener at once, while `follow` has not set `#watch` yet. So the
+      // listener defers its work.
       const listener = (state: LiveEntries<StoredAnswer>): void =>
         queueMicrotask(() => this.#onEntries(state))
       this.#watch = { from, stop: this.#entries.live({ from }).subscribe(listener) }
@@ -166,7 +167,7 @@ export class Answers {
     while (this.#idsWithUnreadChanges.length > 0 && !signal.aborted) {
       const ids = this.#idsWithUnreadChanges.splice(0)
       const changed = ids.flatMap(id => this.#arrived.get(id)?.changed ?? [])
-      // The readers share one iterator.
+      // The concurrent calls of `read` share one iterator, so each key is read once.
       const keys = new Map(changed.map(key => [JSON.stringify(key), key])).values()
       const read = async (): Promise<void> => {
         for (const key of keys) await this.#read(key)

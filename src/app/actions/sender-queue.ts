@@ -6,13 +6,15 @@
  * `apply` makes the effects, and the *answer* is written for the device (`action-run.ts`).
  *
  * A modified client can withdraw an action that is half done. So the back end first copies the
- * actions that it is about to run to a list that all back ends follow, and deletes the *copy* when
- * they are answered. The copy is an intent record: any back end that finds it completes it.
+ * actions that it is about to run to a list that all back ends follow, and deletes this *copy* when
+ * they are answered. The copy is an intent record: any back end that finds it runs its actions to
+ * the end.
  *
- * A device's *primary* is the back end whose shard it is in. Another back end takes over when the
- * device's actions stall. Both may then work on the queue, but Paxos gives each action one
- * decision, which names the *runner*: the only back end that may call `apply`. The other waits
- * until the runner has answered, left the group, overrun its time, or released the action.
+ * The running back ends form a *group*, and share the devices among them. A device's *primary* is
+ * the back end to which it is assigned. Another back end takes over when the device's actions
+ * stall. Both may then work on the queue, but Paxos gives each action one decision, which names the
+ * *runner*: the only back end that may call `apply`. The other waits until the runner has answered,
+ * left the group, overrun its time, or released the action.
  *
  * `drain` is the main loop, and `#serve` is one pass of it.
  *
@@ -62,7 +64,8 @@ const batchMax = 32
 const pollMs = 3000
 /**
  * How long an answer waits for the next action's decision, so that one upload to the continuous
- * backup (a *segment*) serves both. See `#complete`.
+ * backup (a *segment*) can carry both that decision and the effects of the answered action. See
+ * `#complete`.
  */
 const lingerMs = 250
 const backoff = { firstMs: 200, longestMs: 30_000 }
@@ -257,10 +260,11 @@ export class SenderQueue {
   }
 
   /**
-   * Runs one batch in order. Only the actions that a read has just shown to be `unanswered` run.
-   * Any other may have an answer and no decision any more, and must not be decided again: a
-   * decision expires 60 days after the last attempt, but the answer stays until its device returns.
-   * `earlyRun` is the run of the first action, if its requests have begun already.
+   * Runs one batch in order. It runs only the actions that a read has just shown to be
+   * `unanswered`. A missing decision would not prove that an action is new: a decision expires 60
+   * days after the last attempt, while the answer stays until its device returns. Without that
+   * read, such an action would be decided a second time. `earlyRun` is the run of the first action,
+   * if its requests have begun already.
    */
   async #runBatch(
     permit: Permit,
@@ -304,10 +308,10 @@ export class SenderQueue {
   /**
    * Completes `run`, and decides `next` just before the answer of `run` is written.
    *
-   * That is a group commit. The answer of `run` must wait until the backup has its steps, and the
-   * `apply` of `next` must wait until the backup has its decision. With `next` decided first, one
-   * segment of the backup serves both waits. The `decide` of `next` still sees all effects of
-   * `run`.
+   * That is a group commit. The answer of `run` must wait until the backup has the effects of its
+   * `apply`, and the `apply` of `next` must wait until the backup has its decision. With `next`
+   * decided first, one segment of the backup serves both waits. The `decide` of `next` still sees
+   * all effects of `run`.
    *
    * Both waits matter if the servers are later restored from that backup. Without the first, a
    * device could hold an answer whose effects the restore has lost. Without the second, `apply`
@@ -364,8 +368,8 @@ export class SenderQueue {
     for (const action of this.waiting().slice(0, batchMax)) {
       if (!unanswered.has(action.id)) break
       const size = bytesOf(action)
-      // An action that cannot be stored is copied without its name and input, which gets it
-      // refused.
+      // An action that cannot be stored is copied without its name and input, and is then refused
+      // for its unknown name.
       actions.push(size === undefined ? { ...action, name: '', input: undefined } : action)
       bytes += size ?? 0
       if (bytes > actionsBytesMax) break
@@ -394,7 +398,8 @@ export class SenderQueue {
 
   async #markAnswered(id: string): Promise<void> {
     const retryState = this.#retryStates.get(id)
-    // The sender's primary back end has run it.
+    // Another back end was running this action, and has answered it. So the queue is not stalled,
+    // and this back end ends its takeover.
     if (retryState?.otherRunner !== undefined) this.#hasTakenOver = false
     this.#retryStates.delete(id)
     this.failures = 0

@@ -3,10 +3,11 @@
  * cursor, and its unfinished scan. A *source* is an input list, a *target* is an output list, and a
  * *scrub* is a periodic scan of all lists (`README.md`).
  *
- * When a checkpoint is saved, each wrong row of the view is either still ahead in one of its feeds,
- * or in one of its unfinished scans. Any later write shows in a feed too. So resuming from any
- * checkpoint finds every stale row. Hence any back end may replace the checkpoint without a lease,
- * and an old one only costs more work.
+ * When a checkpoint is saved, each stale row of the view can still be found from it: either the
+ * change that made the row stale lies after a saved cursor, or an unfinished scan has yet to reach
+ * the row. Any later write comes after the saved cursors too. So resuming from any checkpoint finds
+ * every stale row. Hence any back end may replace the checkpoint without a lease, and an old one
+ * only costs more work.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'
@@ -37,12 +38,14 @@ export interface Checkpoint {
   /** When the last scrub of all lists has begun. */
   readonly scrubbedAtMs: number
   /**
-   * The hash buckets of the scopes whose rows were left out, because the view did not write to
-   * those scopes at the time. If such a scope is added later, the sources are scanned again.
+   * Remembers the scopes for which the app's function has returned rows that were left out, because
+   * those scopes were not targets at the time. Each scope is stored only as the bucket that its
+   * name hashes to. If such a scope becomes a target later, the sources are scanned again.
    */
   readonly omitted: readonly string[]
   /**
-   * The position in each list, by the hash of the list's name, because that name may be a user's.
+   * The position in each list, by the hash of the list's name, because that name may contain a
+   * user's name.
    */
   readonly lists: Readonly<Record<string, ListPosition>>
 }
@@ -109,7 +112,8 @@ export class CheckpointStore {
     for (let at = 0; at < count; at++) {
       const text = whole.slice(at * chunkLength, (at + 1) * chunkLength)
       const key = [this.#chunks.list, String(at).padStart(4, '0')] as const
-      // Unlike the update of a collection, this one also replaces a damaged chunk.
+      // `peer.update` is used because, unlike a collection's `update`, it also replaces a damaged
+      // chunk.
       const chunk = JSON.stringify({ save, count, text } satisfies Chunk)
       await this.#unlessForbidden(() => peer.update(key, () => chunk))
     }

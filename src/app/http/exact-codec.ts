@@ -1,7 +1,7 @@
 /**
- * Keeps a codec from changing stored numbers. A Python job may have stored the id
- * 1234567890123456789. `JSON.parse` rounds it, and a PATCH of another field would write the rounded
- * id back.
+ * Keeps the HTTP API from changing stored numbers that JavaScript cannot hold exactly. A Python job
+ * may have stored the id 1234567890123456789. `JSON.parse` rounds it, and a PATCH of another field
+ * would write the rounded id back. So such a value is refused when it is decoded.
  */
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
 import type { Codec, CollectionOptions } from '../../store/api/collections.ts'
@@ -11,7 +11,9 @@ import { notShown } from './rows.ts'
 
 /**
  * Returns the same options, with a codec that refuses a value with a rounded number. A data type
- * has no codec and needs no such check, because only JavaScript writes it.
+ * has no codec and needs no such check, because only JavaScript writes it. An encrypted codec has
+ * the fields `wrap` and `inner`, and the check goes around its inner codec, which sees the
+ * plaintext.
  */
 export function exactly(options: CollectionOptions<unknown>): CollectionOptions<unknown> {
   const { codec } = options
@@ -35,8 +37,10 @@ function exact(codec: Codec<unknown>): Codec<unknown> {
 }
 
 /**
- * Throws `ERR_VALUE_MALFORMED` if `value` has a rounded number of the JSON in `bytes`, or is too
- * deep to tell. A codec that makes a text or a BigInt of a long number has changed nothing.
+ * Throws `ERR_VALUE_MALFORMED` if decoding the JSON in `bytes` to `value` has rounded a number, or
+ * if `value` is nested too deeply to check that. A long number in the JSON is no fault by itself,
+ * since a codec may decode it exactly, as a text or a BigInt. So this first finds what such numbers
+ * would be rounded to, and then searches `value` for those results.
  */
 export function mustBeAsStored(bytes: Uint8Array, value: unknown): void {
   const rounded = new Set<unknown>()

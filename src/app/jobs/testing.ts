@@ -1,4 +1,9 @@
-/** The background work of `testApp`, which a test can wait for, and whose clock it can move. */
+/**
+ * Runs an app's background work for `testApp`: its jobs, its *hooks* (the app's functions that are
+ * called when an entry changes), and its derived lists. A test calls `settled` to wait until that
+ * work is done. It calls `advanceClock` to move the jobs' clock forward, which stops at each job
+ * that falls due on the way, and lets it run.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { abortOnStop } from '../runtime/stopping.ts'
@@ -23,7 +28,8 @@ export function testBackground(
 ): TestBackground {
   let aheadMs = 0
   const nowMs = (): number => realEnvironment.wallMs() + aheadMs
-  // A hook computes the time of a reminder from `at`, so that moves with the clock of the jobs.
+  // A hook may schedule a job relative to `at`, the time of the change, such as a reminder for a
+  // day later. So `at` must be as far ahead as the jobs' clock is.
   const hooks = new Map(declared.hooks)
   for (const [name, hook] of declared.hooks)
     hooks.set(name, change => hook({ ...change, at: change.at + aheadMs }))
@@ -39,12 +45,14 @@ export function testBackground(
   async function settled(): Promise<void> {
     await sent()
     await worker?.skipWaits()
-    // A hook may change the source of a derived list, and that list may have a hook.
+    // A hook may change the source of a derived list, and that list may have a hook in turn. So
+    // this repeats until a round has written no derived row.
     for (let before = -1; before !== rowsWritten();) {
       before = rowsWritten()
       while ((await worker?.isSettled()) === false) await pause(realEnvironment, pollMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
+    // Last, it waits for the history's recorder, which checks its new records for erased users.
     while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realEnvironment, pollMs, signal)
   }
 

@@ -76,7 +76,10 @@ export interface TeamRequest {
   readonly change: Change
   /** The user who asks. It is `undefined` for a back end, which may do everything. */
   readonly by: string | undefined
-  /** Those of the change's users who have as many teams as their tickets hold. */
+  /**
+   * Those of the change's users who can join no further team, because a user's ticket can hold the
+   * grants of only so many teams.
+   */
   readonly fullUsers: ReadonlySet<string>
   /** Those of the change's users who are erased, and so could never use a role. */
   readonly erasedUsers: ReadonlySet<string>
@@ -85,7 +88,10 @@ export interface TeamRequest {
 
 export type Outcome =
   | { readonly refusal: TeamRefusal }
-  /** `users` are those whose rows must be written, even if they look right. */
+  /**
+   * `users` are the users that the change names. Their rows must be written again, even if those
+   * rows already seem to match the state.
+   */
   | { readonly refusal?: undefined; readonly state: TeamState; readonly users: readonly string[] }
 
 const requestsMax = 64
@@ -288,6 +294,7 @@ export function successorOf(
   const admins = members.filter(([, role]) => rules.adminRoles.has(role))
   const isLastAdmin = admins.length === 1 && admins.some(([admin]) => admin === user)
   if (!isLastAdmin) return undefined
+  // A role scores for each list to which it has unlimited access, and more for higher access.
   const trustOf = (role: string): number =>
     [...unlimitedAccesses(rules, role).values()].reduce(
       (sum, access) => sum + 1 + rankOf(access),
@@ -372,6 +379,8 @@ function violatedLimit(
  */
 export function afterRestore(state: TeamState, restoredMs: number): TeamState {
   if (state.restoredMs === restoredMs) return state
+  // An older state without `restoredMs` cannot tell whether there was a restore since it was
+  // written. It only gets the time, and keeps its invitations.
   return state.restoredMs === undefined || state.invitations.length === 0
     ? { ...state, restoredMs }
     : { ...state, restoredMs, version: state.version + 1, invitations: [] }
@@ -380,7 +389,7 @@ export function afterRestore(state: TeamState, restoredMs: number): TeamState {
 /**
  * Brings a team state up to date with the team's list. A backup is no snapshot of one moment, so a
  * restore may bring back a state in which Ben is a member, and a later list from which he is
- * removed. The old state must not give him his place again. Rows are written only from agreed
+ * removed. The old state must not make him a member again. Rows are written only from agreed
  * states, so a row with a higher version than the state proves such a restore, and the state takes
  * that row in. Newer rows have one other source: `dynamesh undo` writes them to bring a deleted
  * team back.

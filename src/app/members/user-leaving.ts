@@ -17,10 +17,13 @@ import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored
 type Dependencies = Omit<EraserDependencies, 'onError'>
 
 /**
- * A user's grant for creating teams covers the names that continue with a hash of her name and her
- * *generation*, an epoch number (`../model/ids.ts`). This matches what follows that hash, for any
- * generation: the number in base 36, a backslash, and then `:`, `/` or the end. The backslash is
- * the one that escapes the colon of a team's id inside a list's name.
+ * The id of a team begins with a hash of its founder's name and her *generation*, an epoch number
+ * (`../model/ids.ts`). Her grant for creating teams covers the lists whose names have that prefix
+ * after the collection's name.
+ *
+ * This pattern matches what follows the hash, for any generation: the number in base 36, a
+ * backslash, and then `:`, `/` or the end. The backslash is the one that escapes the colon of a
+ * team's id inside a list's name.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
@@ -77,7 +80,8 @@ export async function leaveAllTeams(dependencies: Dependencies, user: string): P
   const { memberships, signal } = dependencies
   const { peer, rules } = memberships
   const rows = await memberships.rowsOfUser(user)
-  // After a crash, only one of the two lists may show a team.
+  // After a crash, a team may be in only one of the user's own list and the list of all teams. So
+  // both are read.
   const listed = [...membershipsIn(rows), ...(await teamsNaming(memberships, user))]
   const maybeEmptyTeams = await eraseOrphans(dependencies, user)
   for (const team of new Set(listed.map(({ id }) => id))) {
@@ -138,8 +142,8 @@ async function teamsNaming(
 /**
  * Finds the data of teams that the user has begun offline. A page fills a new team before a server
  * knows it, so a team may have data and no team state, in any of her *generations* (the epoch
- * numbers in her teams' ids). The grant for creating teams also covers names that are no team's,
- * which are erased at once.
+ * numbers in her teams' ids). Her grant for creating teams also lets her write under names that
+ * have no valid team id. Such data belongs to no team, and is erased here at once.
  *
  * Resolves to the teams that have data.
  */

@@ -12,7 +12,10 @@ import { newIssueOf, type Issue } from '../../store/crdt/added-issues.ts'
 import type { CheckedCollection } from './checked-model.ts'
 import { issuesIn } from './run-schema.ts'
 
-/** `onOldIssue` is called if the write adds none, and the entry stays invalid. */
+/**
+ * Returns the first issue that the write adds, if any. `onOldIssue` is called for a value that is
+ * invalid only by issues that the entry had before.
+ */
 export function issueAddedBy(
   { schema, strictSchema, options }: CheckedCollection,
   effect: WriteEffect,
@@ -21,6 +24,8 @@ export function issueAddedBy(
   if (schema === undefined) return undefined
   const issuesOf = (value: unknown): readonly Issue[] => issuesIn(schema, value)
   const rules = { issuesOf, type: options?.of as DataType<unknown> | undefined }
+  // Besides the resulting entry, this checks the entry as it would be if the write had won the
+  // conflicts that it loses.
   for (const value of effect.valuesToFit()) {
     const issues = issuesOf(value)
     if (issues.length === 0) continue

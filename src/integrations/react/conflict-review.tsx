@@ -1,4 +1,7 @@
-/** The unstyled screen of `useConflictReview`. Any member can write a value, so each stays text. */
+/**
+ * The unstyled screen of `useConflictReview`, on which a user chooses among conflicting values. Any
+ * member can write those values, so they are drawn as text, and never as markup.
+ */
 /** @jsxImportSource react */
 import { useId, useRef, type ReactNode } from 'react'
 import type { Asking } from '../../app/model/types.ts'
@@ -55,7 +58,8 @@ export function ConflictReview<Value>(props: ConflictReviewProps<Value>): ReactN
     </>
   )
   const choose = (offered: OfferedValue): void => {
-    // The focused button goes with its question.
+    // The choice removes its question, with the button that has the focus. So the focus moves to
+    // the section first, and a keyboard user keeps her place.
     section.current?.focus({ preventScroll: true })
     void offered.choose()
   }
@@ -73,7 +77,8 @@ export function ConflictReview<Value>(props: ConflictReviewProps<Value>): ReactN
           <ul>
             {field.values.map((offered, at) => (
               <Offer
-                // A button never passes to another value under the user's finger.
+                // The key includes the value, so React makes a new button when the value changes. A
+                // click that has begun on the old value then cannot choose the new one.
                 key={JSON.stringify([at, offered.value])}
                 origin={originOf(offered)}
                 action={offered.isShown ? words.keep : words.use}
@@ -120,5 +125,8 @@ function idAndName<Value>({ entry, field }: FieldInConflict<Value>): string {
   return field === '' ? entry.id : `${entry.id}: ${field}`
 }
 
-/** A value of an upgrade has the time 0, and a writer can state one that no `Date` holds. */
+/**
+ * True if a value's time can be shown. A value that a data upgrade has made has the time 0. And a
+ * writer can state a time that is beyond the range of `Date`.
+ */
 const isDate = (ms: number): boolean => new Date(ms).getTime() > 0

@@ -169,7 +169,8 @@ function useCounted<Source, Shown extends ShownEntries<unknown>>(
 ): Shown & Pick<LiveIndexCount, 'count'> {
   const { result } = useResult(source, query, open, unknownCount)
   // The count is a query of its own, and may lag behind the entries. A page must not say "2 found"
-  // above three rows, so the entries decide wherever they can.
+  // above three rows, so the number of shown entries is the count if no more follow. If more
+  // follow, the count is at least one higher than that number.
   const { length } = shown.entries
   const count = shown.hasMore ? Math.max(result.count, length + 1) : length
   return useMemo(() => ({ ...shown, count }), [shown, count])

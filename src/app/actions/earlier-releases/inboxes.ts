@@ -23,9 +23,10 @@ export function fromHeld(held: unknown): {
 }
 
 /**
- * The time after which an action of an inbox may have been done without a trace. Release 0.3.0 let
- * decisions and answers expire while their action was still in the inbox. Its inboxes are known by
- * the lack of a version marker.
+ * Returns the time after which an action in an inbox may have been run already, although no record
+ * says so. Release 0.3.0 let the records of an action (its decision and its answer) expire while
+ * the action was still in the inbox. Later releases do not, and they mark their inboxes, which
+ * `isMarked` tells. `writtenMs` is when the inbox was written.
  */
 export function forgottenAfterMs(writtenMs: number, isMarked: boolean): number {
   return isMarked ? Infinity : writtenMs + actionRecordMsMax

@@ -382,7 +382,7 @@ export function decodeUtf8(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Such a text, like the id of an entry, is decoded faster without a call of the platform. */
+/** A short ASCII text, such as the id of an entry, is decoded faster without `TextDecoder`. */
 function isShortAscii(bytes: Uint8Array): boolean {
   if (bytes.length > 64) return false
   let index = 0

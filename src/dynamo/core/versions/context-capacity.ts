@@ -1,8 +1,9 @@
 /**
  * The capacity of a causal context: how many *actors*, which are the entries of its vector clock,
- * it can remember. A full context forgets the actors with the lowest *stamps*, which are the least
- * recent. A *long* context has a far higher capacity, and says so by a reserved marker
- * (`long-contexts.ts` says why).
+ * it can remember. Each actor has a *stamp*, a logical time that says when it was last active. A
+ * full context forgets the actors with the lowest stamps. A *long* context has a far higher
+ * capacity, and is marked as long by a reserved dot. Groups of browsers need that capacity, because
+ * each page load that writes a key is a new actor (`long-contexts.ts`).
  *
  * Only the engine asks these questions, so this file stays out of a page's first script.
  */

@@ -2,10 +2,11 @@
  * Makes a tombstone for the *predecessors* of a record's values: the earlier writes that those
  * values have superseded.
  *
- * Ada replaces "draft" by "final", which expires at noon, and exports a backup in the afternoon. It
- * leaves "final" out. If it had nothing for that key, Ben, who was away with "draft", would bring
- * that back after a restore. So the backup stores this tombstone. It must not cover "final" itself:
- * Ada's clock may be ahead, and the value still valid for everybody else.
+ * Ada replaces "draft" by "final", which expires at noon, and exports a backup in the afternoon.
+ * The backup leaves the expired "final" out. If the backup had nothing for that key, Ben, who was
+ * away with "draft", would bring "draft" back after a restore. So the backup stores this tombstone.
+ * The tombstone must not cover "final" itself: Ada's clock may be ahead, and the value still valid
+ * for everybody else.
  */
 import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -34,8 +35,10 @@ export function tombstoneOfPredecessors({
   // record have the same tombstone.
   const hash = toHex(sha256(encodeUtf8(`dynamesh predecessors ${dots.map(formatDot).join()}`)))
   const dot = { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 }
-  // A retried write may have a second dot, which only its request id identifies. So the tombstone
-  // names the superseded requests too, apart from creation markers and the siblings' own.
+  // A write that was retried may exist under a second dot, which the context does not cover. Only
+  // its request id shows that it is the same write. So the tombstone also lists the request ids
+  // that the siblings have superseded. It leaves out the markers of creation times (`isBeginning`),
+  // and the siblings' own ids, since it must not supersede the siblings.
   const superseded = namesOf(siblings, [], Infinity)
     .filter(
       write => !isBeginning(write) && !siblings.some(({ request }) => request === write.request)

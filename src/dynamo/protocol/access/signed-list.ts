@@ -40,7 +40,7 @@ export interface ListUpdate<Statement> {
   /** The statements, under the name that the message `cutoffs` has for them. */
   readonly notes: readonly Statement[]
   readonly digests: Uint8Array
-  /** The digests answer the receiver's. */
+  /** True if these digests are the reply to the receiver's digests, and so need no reply. */
   readonly isAnswer: boolean
 }
 
@@ -122,7 +122,7 @@ export class SignedList<
     return this.#writer.isDurable(peer)
   }
 
-  /** The statement that one more would evict. */
+  /** If the list is full, the statement that is evicted to make space for the next one. */
   get nextForgotten(): Payload | undefined {
     return this.size < this.kind.statementsMax ? undefined : this.#firstForgotten()
   }
@@ -178,8 +178,8 @@ export class SignedList<
   }
 
   /**
-   * Verifies the statements that are new. It sleeps after each statement, because a signature
-   * takes milliseconds in a browser.
+   * Verifies the statements that are new. It yields to other work after each statement, because
+   * checking a signature takes milliseconds in a browser.
    */
   *checked(
     statements: readonly Signed<Payload>[]
@@ -200,7 +200,10 @@ export class SignedList<
     return { valid, refused: fresh.length - valid.length }
   }
 
-  /** Valid statements take effect at once, and are passed on when their write has ended. */
+  /**
+   * Takes verified statements. They take effect at once, and are sent to the other members when
+   * their write to this peer's storage has ended.
+   */
   take(statements: readonly Signed<Payload>[], done?: () => void): void {
     const { gate } = this.dependencies
     const kind = this.kind

@@ -51,7 +51,7 @@ import { noItems, packItems, packItemsAt, pagesStayHere } from './page-packer.ts
 import { mayLag, servesFeed, type ReadinessDependencies } from './readiness.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
-/** Larger replies take the bulk lane. */
+/** Larger replies take the *bulk lane*, which is the send queue for background traffic. */
 const requestLaneBytesMax = 64 * 1024
 /**
  * Most readers are only a few changes behind. So the first scan of the log reads only this many
@@ -77,8 +77,8 @@ type Request = MessageOf<'follow-list'>
 type Answer = Partial<Omit<MessageOf<'list-page'>, 'type' | 'id'>>
 
 /**
- * The items of a page, and how far they bring a reader: to `position` in the log, or in a reset to
- * the item `last`.
+ * The items of a page, and how far they bring a reader: to `position` in the log. If a reset has
+ * more pages to come, `last` is the item after which the next page begins.
  */
 interface PageContent {
   /** The items, compressed (`page-packer.ts`). */
@@ -205,8 +205,9 @@ export class FeedServer extends Machine<FeedServerDependencies> {
     if (typeof start === 'string' || content === 'unknown') return lagStatus
     const { position, items, last } = content
     const reachesPresent = last === undefined && position.number === present.number
-    // A *hole* is a change of the list that the log lacks. A page that reaches the present with
-    // another hash than the list's has passed one.
+    // A *hole* is a change of the list that the log lacks. If a page reaches the end of the log,
+    // and its hash still differs from the list's, the page has passed a hole. The reader is then
+    // not told that it has caught up.
     const isEnd = reachesPresent && position.sum === present.sum
     // After the last page, the position that it began at is forgotten. A hole may follow that
     // position, so a reader must not resume there without a new walk through the log.
@@ -435,8 +436,8 @@ function pageEndKey(log: ListLog, sum: number | undefined): string {
 }
 
 /**
- * An item that is larger than a page is sent without its values. The reader asks for those by
- * themselves.
+ * An item that is larger than a page is sent without its values. The reader fetches those values in
+ * a separate request.
  */
 function withoutLargeValues(copy: KeyCopy): KeyCopy {
   return valueBytes(copy.record) > feedPageBytes

@@ -29,8 +29,9 @@ export interface Hint {
   /** Monotonic time since which the target is owed this key. Not durable. */
   readonly sinceMs: number
   /**
-   * What the target is known to hold of the key: this record, or some version. Not durable, and
-   * only saves sending values.
+   * What the target is known to hold of the key: exactly this record, or some unknown version. A
+   * delivery uses it to leave out values that the target has. It is only in memory, since losing it
+   * only makes a delivery larger.
    */
   held: StoredRecord | 'some-version' | undefined
 }
@@ -84,8 +85,9 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   }
 
   /**
-   * True if the target's hints may grow by `moreBytes`. It is asked only for a hint that can be
-   * left out or put off, because this peer keeps the copy anyway.
+   * True if the target's hints may grow by `moreBytes`. Callers ask this only for an optional hint.
+   * A hint is optional if this peer keeps its copy of the key even without the hint, so that the
+   * hint can be left out or added later.
    */
   hasCapacity(target: PeerId, moreBytes: number = hintRowBytes): boolean {
     const usedBytes = this.targets.get(target)?.bytes ?? 0

@@ -19,7 +19,10 @@ const repeatsPerSecondMax = gossipPerSecondMax / 2
 export class GossipBudget extends Machine<{ readonly witness: Witness }> {
   #second = 0
   #processed = new FairShare<PeerId>()
-  /** The outdated records of this second, each with its sender. The limit bounds them too. */
+  /**
+   * The outdated records of this second, each with its sender. Only a processed message can add
+   * one, so the rate limit also bounds this set.
+   */
   #outdated = new Set<string>()
   #repeats = new Counts<PeerId>()
 
@@ -32,15 +35,17 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
       this.#outdated = new Set()
       this.#repeats = new Counts()
     }
+    // `FairShare` lets a lone sender fill half of the total. So one sender gets at most
+    // `gossipPerSecondMax` messages, and all senders together get twice as many.
     if (!this.#processed.hasCapacity(from, 2 * gossipPerSecondMax)) return false
     this.#processed.take(from, 1)
     return true
   }
 
   /**
-   * Counts an outdated record, and reports a sender that keeps repeating such records. One alone
-   * proves nothing: a peer that wakes from a long sleep gets all gossip of that time at once, and
-   * forwards it.
+   * Counts an outdated record, and reports a sender that keeps repeating such records. A single
+   * outdated record proves nothing: a peer that wakes from a long sleep gets all gossip of that
+   * time at once, and forwards it.
    */
   outdated(from: PeerId, { peerId, incarnation, sequence }: MemberRecord): void {
     const version = `${incarnation}.${sequence} of ${peerId}`

@@ -44,7 +44,9 @@ export class Gossip extends Machine<GossipDependencies> {
     const { membership } = this.dependencies
     try {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
-      // A full view here is not the sender's fault.
+      // Three kinds of record are ignored, without blaming the sender: that of a transient client,
+      // which no view lists; one for which this peer's view has no space; and that of an unknown
+      // server, while this peer is a device that reaches none of its own servers.
       if (
         isTransientClient(record) ||
         !hasCapacityFor(membership.view, record) ||
@@ -56,6 +58,7 @@ export class Gossip extends Machine<GossipDependencies> {
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes)))
         return 'accept'
       if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
+      // The gate is the access control. For example, it keeps a revoked peer out of the view.
       if (compareVersions(record, known) < 0 || !this.dependencies.gate.accepts(record))
         return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)

@@ -1,7 +1,10 @@
 /**
- * Saves the *minting id* at a clean stop, and reads it at the next start. It is the replica id
- * under which the peer's writes appear in vector clocks. Reusing it keeps those clocks short, and
- * `minting-id.ts` says when that is safe. A *run* lasts from a peer's start to its stop.
+ * Saves the *minting id* at a clean stop, and reads it at the next start. The minting id is the
+ * replica id under which the peer's writes appear in vector clocks. Each new id adds an entry to
+ * the clocks of the keys that it writes, so reusing an id keeps them short. But a peer that reuses
+ * an id with an outdated storage could give one dot to two writes. So only the id of a recent run
+ * that has stopped cleanly is reused (`minting-id.ts`). A *run* lasts from a peer's start to its
+ * stop.
  */
 import type { ReplicaId } from '../../core/identifiers.ts'
 import { mintingIdMsMax } from '../../core/limits.ts'
@@ -30,7 +33,11 @@ export function saveMintingId(
   }
 }
 
-/** The saved id, if it is recent and from the run that published `last`. Otherwise `fresh`. */
+/**
+ * Chooses the minting id for a new run. `last` is the last member record that this peer has
+ * published. Returns the id that is saved in `row`, if the run that published `last` has saved it
+ * and began recently. Otherwise it returns the new id `fresh`.
+ */
 export function mintingIdOf(
   row: Uint8Array | undefined,
   last: Pick<MemberRecord, 'incarnation' | 'sequence'> | undefined,

@@ -95,6 +95,9 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
       this.#waiters.get(message.id)?.unsent(to)
   }
 
+  /**
+   * Ends the open calls to a peer that has become unreachable, without waiting for their timeouts.
+   */
   unreachable(peer: PeerId): void {
     for (const [id, call] of [...this.#calls])
       if (call.to === peer && this.#calls.has(id)) call.end('silent')

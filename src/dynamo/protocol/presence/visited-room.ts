@@ -1,12 +1,16 @@
 /**
- * The client side of a presence channel (a *room*), with failover. This peer's participants
- * (*visitors*), such as its tabs, share one subscription (`room-link.ts`) to the first candidate
- * host that is ready. A `Stay` is one visitor's session. Its field `said` is the published state,
- * which is empty once the visitor has left.
+ * The participant's side of a presence channel (a *room*), in which *visitors* share small states
+ * such as cursor positions. A room lives in the memory of one peer, its *host*. The candidates for
+ * that role are ranked by the room's preference list (`hosts.ts`).
  *
- * When a higher-ranked host is ready, the subscription moves there. The old host is not notified,
- * and its entries are still shown for a few seconds, so nobody disappears during the move. With no
- * host at all, a member hosts the room itself, and a client uses `local-echo.ts`. So the tabs of
+ * All visitors of this peer, such as its tabs, share one subscription (`room-link.ts`) to the first
+ * candidate that is ready. A `Stay` is one visitor's session. Its field `said` is the published
+ * state, which is empty once the visitor has left.
+ *
+ * When a higher-ranked candidate becomes ready, the subscription moves there. The old host is not
+ * notified, and the visitors that it has reported are still shown for a few seconds, so that nobody
+ * disappears during the move. If no candidate is ready, a member hosts the room itself. A client
+ * cannot host, and only echoes its own visitors' states (`local-echo.ts`). Either way, the tabs of
  * one peer still see each other.
  */
 import { Machine, Timer } from '../machine/io.ts'
@@ -75,7 +79,7 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
     this.#timer.by(this.nowMs + presenceMs.lease)
     const link = this.#link
     this.review()
-    // A new link has sent all sessions already.
+    // If `review` has just made a new subscription, that one has sent all sessions already.
     if (link !== this.#link) return
     if (isNewer) link?.publish()
     else if (known !== undefined && this.#isStale(known)) link?.renew()

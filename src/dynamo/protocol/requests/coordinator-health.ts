@@ -7,8 +7,8 @@
  * coordinator that exceeds the patience is *avoided* for a while. After that it gets one put as a
  * probe, and only a timely answer ends the avoidance.
  *
- * This only orders the durable owners. An avoided owner still gets its copy of each write, and
- * coordinates when no other owner can.
+ * Avoidance only changes the order in which the durable owners are asked to coordinate. An avoided
+ * owner still gets its copy of each write, and coordinates when no other owner can.
  */
 import { backoffMs } from '../../core/backoff.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
@@ -19,8 +19,8 @@ import type { FailureDetector } from '../membership/failure-detector.ts'
 import { waits } from '../partition/routing.ts'
 
 /**
- * The least patience. A healthy coordinator is delayed by less, be it by a garbage collection or by
- * a copy that it holds back for batching.
+ * The least patience. It is above the usual delays of a healthy coordinator, such as a garbage
+ * collection, or holding a copy back for batching.
  */
 export const patienceMsMin = 30
 /** A disk counts as slow from this wait on, while the caller has no times to compare it with. */
@@ -38,7 +38,10 @@ interface Health {
   breaker: 'closed' | 'open' | 'probing'
   /** When the next probe is due, unless the breaker is closed. */
   probeAtMs: number
-  /** How often the breaker has opened lately. A lossy link passes most probes, and fails again. */
+  /**
+   * How often the breaker has opened lately. Each opening lengthens the next avoidance. A timely
+   * probe does not reset this count, because a lossy link passes most probes, and soon fails again.
+   */
   openings: number
 }
 
@@ -152,8 +155,8 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
   }
 
   /**
-   * Returns the expected time of a put. It takes two round trips and a commit, so other replies
-   * give a first estimate.
+   * Returns the expected time of a put at this peer. Until a put has been measured, it is estimated
+   * from the peer's other replies, as two round trips and a commit.
    */
   #expectedMs(peer: PeerId): number {
     const measuredMs = this.#peers.get(peer)?.averageMs

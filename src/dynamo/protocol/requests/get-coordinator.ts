@@ -43,10 +43,11 @@ export interface GetCall extends ReadCall {
 }
 
 /**
- * Time for a peer to read the values of a full message, and the pause after all holders failed to.
+ * `reading` is the time that a holder gets to read one message's worth of values. `pause` is the
+ * wait before the holders are asked again, after all of them have failed.
  */
 const valuesMs = { reading: 2000, pause: 200 } as const
-/** The part of the caller's time in which a value that only one peer has is waited for. */
+/** The share of the caller's timeout after which `#tryGiveUpOn` may give up on a value. */
 const timeoutShare = 0.8
 
 /**
@@ -111,13 +112,20 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     this.#copies.set(from, record === undefined || isWhole(record) ? record : sizesOnly(record))
   }
 
-  /** A fallback that holds only a delete does not know what else the owners have. */
+  /**
+   * True if the peer's copy has a value. The base class asks this of fallbacks. A fallback that
+   * holds only a delete does not know what else the owners have, so its reply cannot show that the
+   * key is empty.
+   */
   protected holdsValue(peer: PeerId): boolean {
     const copy = this.#copies.get(peer)
     return copy !== undefined && !isDeleted(copy)
   }
 
   protected outcome({ status: quorumStatus, replied, r, n }: QuorumOutcome): GetOutcome {
+    // A read is `unfinished` if it has failed while a value was still missing. It is `too-large` if
+    // the answer may lack siblings: they do not all fit into `readBytesMax`, or there are so many
+    // that a replica may have refused more.
     const isUnfinished = quorumStatus !== 'ok' && this.#firstMissing() !== undefined
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
@@ -139,7 +147,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
 
   /** Asks for the next missing value if that is due. Returns true while a value is missing. */
   protected fetchesValues(): boolean {
-    // After the answer, values are needed only for a repair. A large one is left to anti-entropy.
+    // Once the caller has its answer (`isSettled`), values are needed only for read repair. The
+    // repair of a large record is left to anti-entropy.
     if (
       this.isSettled &&
       valueBytes(this.#merged) > firstReplyBytesMax(this.dependencies.partBytesMax, false)

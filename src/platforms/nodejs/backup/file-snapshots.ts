@@ -15,9 +15,9 @@ import { appNames } from '../app-folder/layout.ts'
 import { logSuffixes, sqliteSnapshotSource } from './sqlite-snapshot.ts'
 
 /**
- * The child's program. Its argument is a JSON array of pairs, and it prints the outcome of each. A
- * database with a readable write-ahead log is copied through SQLite. Any other file is copied as it
- * is, which counts only if nobody has written it meanwhile.
+ * The child's program. Its argument is a JSON array of `[file, copy]` paths, and it prints the
+ * outcome for each. A database with a readable write-ahead log is copied through SQLite. Any other
+ * file is copied as it is, and that copy is valid only if nobody has written the file meanwhile.
  */
 const script = `
 const snapshot = ${sqliteSnapshotSource}
@@ -53,8 +53,8 @@ export async function* fileSnapshots(
   folder: string,
   names: readonly string[]
 ): AsyncGenerator<FileSnapshot> {
-  // Only a start writes the key and the manifest, so they need no snapshot, and most apps need no
-  // child process.
+  // The cluster's key and the folder's manifest (`label`) are written only when the app starts, so
+  // they need no snapshot. Most apps have no other files, and so need no child process.
   const isStatic = (name: string): boolean => name === appNames.key || name === appNames.label
   yield* names.filter(isStatic).map(name => ({ name, copy: join(folder, name), logs: [] }))
   const others = names.filter(name => !isStatic(name))

@@ -1,6 +1,11 @@
 /**
- * For `peer.status()`: how each member is reached, and if it is not, the *obstacle* that says why.
- * A `Link` is here the network path to one member, and no invite link.
+ * Computes the `links` of `peer.status()`. A `Link` is here the network path to one member, and not
+ * an invite link. Its `way` says how the member is reached: `direct`, `relayed`, `on-demand` (there
+ * is no connection, but messages can get there when needed), or `none`. Its *obstacle* says why a
+ * dial has failed.
+ *
+ * `join` has the addresses that the app has given for entering the cluster. They may differ from
+ * the addresses that a server announces as its own, for example if it is behind a proxy.
  */
 import { shownAddress } from '../../../dynamo/core/text/shown-address.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'

@@ -1,4 +1,7 @@
-/** Lists a member's replica for `peer.keys()`. */
+/**
+ * Lists the records that a member stores, for `peer.keys()`. That call also lists keys that the
+ * replica may lack, such as those of offline writes. The caller passes those as `others`.
+ */
 import { compareBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { emptyRecord, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import { decodeRow, keyOfRow, rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'

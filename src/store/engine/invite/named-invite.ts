@@ -36,9 +36,10 @@ export function readNamedInvite(link: string | URL): NamedInvite | undefined {
   if (join.length === 0)
     throw inviteError('is cut short: it has no address to join by. Ask for the whole link.')
   for (const address of join) checkAddress(address)
-  // Punctuation at the very end of a link may come from the sentence around it. After an address,
-  // where the links of `inviteLink` end, it was taken off above. But the name of a cluster, or a
-  // secret, may really end in a dot. Nothing tells the two cases apart, so such a link is refused.
+  // Punctuation at the very end of a link may come from the sentence around it. A link that
+  // `inviteLink` has made ends in an address, and such punctuation was removed from the addresses
+  // above. But the name of a cluster, or a secret, may really end in a dot. Nothing tells the two
+  // cases apart, so such a link is refused.
   const [, last] =
     /(?:^|&)(cluster|secret)=[^&]*(?:[.,;:!?)\]>"'\s]|%(?:20|22|3E))$/.exec(fragment) ?? []
   if (last !== undefined)
@@ -50,7 +51,8 @@ export function readNamedInvite(link: string | URL): NamedInvite | undefined {
 
 export function namedFields({ cluster, secret, join }: NamedInvite): Field[] {
   const fields: Field[] = [['cluster', cluster]]
-  // Before the addresses, so that a link which lost its end does not join without the secret.
+  // The secret comes before the addresses. A link that is cut short then loses its addresses first,
+  // and is refused. Otherwise it could lose only its secret, and join without one.
   if (secret !== undefined) fields.push(['secret', secret])
   return [...fields, ...join.map((address): Field => ['join', address])]
 }

@@ -6,9 +6,9 @@
  * A subject is either a range of a list (`rangeSubject`) or one key (`keySubject`). A key is
  * treated as a range with one item, so that one class of mirror serves both.
  *
- * A *name* is a string of bytes as a text (`toMapKey`), which sorts like the bytes. An item's name
- * is its key without the subject's `prefix`. For the key `['tasks', 'milk']` in a range of `tasks`,
- * that is the name of `milk`.
+ * Keys are bytes, but a mirror handles them as *names*: strings with one character for each byte
+ * (`toMapKey`), which sort as the bytes do. An item's name is its key without the subject's
+ * `prefix`. For the key `['tasks', 'milk']` in a range of `tasks`, that is the name of `milk`.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -32,7 +32,10 @@ export interface FirstRows {
   readonly isAlone: boolean
   readonly items: readonly ReceivedItem[]
   readonly state: RangeState
-  /** True if an edit may be made to what is shown of an item, though that is not current. */
+  /**
+   * True if an edit may be based on the item as it is shown, even though no owner has confirmed
+   * that this is its current value.
+   */
   isEditable(name: string): boolean
   /**
    * Returns a test for those siblings of the device's copy that are older than these rows, and so

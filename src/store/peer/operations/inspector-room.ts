@@ -47,6 +47,7 @@ export class InspectorRoom {
   #published = ''
   #cancelTimer = (): void => {}
 
+  /** `saved` is the JSON of an earlier inspector's `coordinators`, or the empty text. */
   constructor(peer: Peer, saved: string) {
     this.#peer = peer
     this.coordinators = cell(parseCoordinators(saved))

@@ -1,11 +1,11 @@
 /**
- * Connects the `Peer` object that an app calls to the running peer, if that runs in this thread.
- * It is one of two kinds of `EngineLink`, the interface for that connection. The other kind sends
- * the calls to the tab that runs the peer (`../tabs/tab-link.ts`).
+ * Connects the `Peer` object that an app calls to the running peer, if that runs in this thread. It
+ * is one of two kinds of `EngineLink`, the interface for that connection. The other kind sends the
+ * calls to the tab that runs the peer (`../tabs/tab-link.ts`).
  *
  * The *service* (`service.ts`) has a function for each call, which does the work. Here that
- * function is called directly: nothing is copied or repeated, and calls are queued only while the
- * peer restarts.
+ * function is called directly: no argument is cloned, no call is sent a second time, and calls are
+ * queued only while the peer restarts.
  */
 import { engineView } from '../../engine/cluster/engine-view.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -128,7 +128,7 @@ export class DirectLink implements EngineLink {
   }
 
   listen(): void {
-    // The peer emits on `events` itself.
+    // Nothing has to be subscribed to: the running peer emits directly on this link's `events`.
   }
 
   sync(scope: CheckedScope): Live<SyncState> {
@@ -150,7 +150,11 @@ export class DirectLink implements EngineLink {
     return this.#peer.stop()
   }
 
-  /** Ends all syncing at once, so that a stop sends no last edit under a replaced invite link. */
+  /**
+   * Cuts the network and stops the mailboxes at once. A normal stop first sends the last edits.
+   * That must not happen once the group's invite link is replaced, because the edits would go to
+   * those who have the old link.
+   */
   stopSyncing(): void {
     this.run.network.cut(true)
     this.#peer.mailboxes?.stop()

@@ -74,6 +74,10 @@ function fireAndForget<Update>({
 
 export type Service = ReturnType<typeof serviceOf>
 
+/**
+ * Returns the function for each call. `peer.memberCode` is the separately loaded script with the
+ * code that only members need, so it is `undefined` on a client.
+ */
 export function serviceOf(peer: Lifecycle) {
   const watches = new Watches(peer)
   const offlineLists = new OfflineLists(peer, watches)
@@ -111,9 +115,9 @@ export function serviceOf(peer: Lifecycle) {
     ) => peer.requests.delete(key, context, localRequest(request, caller), fireAndForget(caller)),
     /**
      * Reads the key, and calls the caller back for the new value. `shown` is the edit if the
-     * calling tab has it on its screen already. `takesOffer` asks for the cached value in advance
-     * while the owners are slow, so that a tab which closes can still finish its edit
-     * (`../tabs/carried-updates.ts`).
+     * calling tab has it on its screen already. With `takesOffer`, the tab is also sent the cached
+     * value while the owners are slow to answer. If the tab is closed before they answer, it can
+     * still compute its edit from that value (`../tabs/carried-updates.ts`).
      */
     update: (
       caller: AskedCaller<UpdateRound, PlannedWrite>,
@@ -295,7 +299,10 @@ export function serviceOf(peer: Lifecycle) {
         signal,
         peer.ticketSources.add(tab, ({ peerId }) => back(peerId))
       ),
-    /** A tab has opened whose login may be better than the peer's, so its ticket is tried. */
+    /**
+     * Fetches and tries the ticket of a tab that has just opened. Its login may be newer than the
+     * one from which the peer has its ticket.
+     */
     tryTicket: async (_caller: Caller, tab: string) => peer.run.tickets?.try(tab),
     evict: async ({ signal }: Caller, name: string, isForced: boolean) =>
       asOperator(peer, 'evict', (code, run) => code.evict(run, name, isForced, signal)),

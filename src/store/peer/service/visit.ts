@@ -38,8 +38,8 @@ export interface RoomUpdate extends Pick<RoomState, 'status'> {
 }
 
 /**
- * The tab answers with its visitor's state once the version of that is above `after`, and within a
- * second in any case. An update needs no answer.
+ * The tab answers with its visitor's state once that state's version is above `after`, and within a
+ * second in any case. A `RoomUpdate` only informs the tab, which answers it with `undefined`.
  */
 export type VisitQuestion = { readonly after: number } | RoomUpdate
 export type VisitAnswer = (Stay & { readonly hasLeft: boolean }) | undefined

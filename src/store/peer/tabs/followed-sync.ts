@@ -66,7 +66,8 @@ export class FollowedSync {
 
   /**
    * For a write that this tab begins as the leader. Its scopes count as `'saving'` only if the tab
-   * becomes a follower meanwhile, as after a freeze, and has to repeat the write.
+   * becomes a follower meanwhile, and has to send the write to the new leader. That happens if the
+   * browser freezes this tab, and another tab takes the lead.
    */
   holdOnceFollowing(scopes: () => readonly string[]): () => void {
     let release: (() => void) | undefined

@@ -1,7 +1,9 @@
 /**
- * Encodes the *startup cache*, from which the next page answers until its peer runs
- * (`last-run.ts`). It is one row with the peer's state, as it would be without any connection. Only
- * the tab that runs the peer writes it, so this file loads with the engine.
+ * Encodes the *startup cache*. A page draws before its engine has loaded, and until then it answers
+ * calls such as `peer.status()` from what the previous page has saved (`last-run.ts`). The cache is
+ * one row with the peer's state, changed to look as if the peer had no connection, because the next
+ * page has none yet. Only the tab that runs the peer writes the row, so this file loads with the
+ * engine.
  */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { utf8 } from '../../support/text.ts'
