@@ -5,9 +5,9 @@
  * A *step* is a call in the app's function that a retry does not repeat: the retry gets the step's
  * earlier result instead. But the first run may have mutated that result. Say that a step returns a
  * list of users, and the function takes each off the list before it mails her, and then fails. A
- * retry must not go on with what is left of that list. A class instance cannot be copied, so this
- * file takes a shallow snapshot of each object in the result, and a retry uses the result only if
- * it is unchanged.
+ * retry must not go on with what is left of that list. Giving the retry a copy would not work,
+ * because the result may have class instances, which cannot be copied. So this file takes a shallow
+ * snapshot of each object in the result, and a retry uses the result only if it is unchanged.
  */
 
 export class CachedResult {
@@ -19,7 +19,8 @@ export class CachedResult {
     this.result = result
     this.#record = record
     this.#snapshot(result)
-    // The iterator also visits the objects that are added meanwhile.
+    // A map's iterator also visits the entries that are added during the loop, so this walks the
+    // whole object graph.
     for (const contents of this.#contents.values())
       for (const part of contents) this.#snapshot(part)
   }

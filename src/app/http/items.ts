@@ -16,7 +16,10 @@ const ESCAPED = Uint8Array.from(
   (_, byte) => JSON.stringify(String.fromCharCode(byte)).length - 2
 )
 
-/** Renders one item of a list. Only a feed passes `deleted`. */
+/**
+ * Renders one item of a list. Only a change feed passes `deleted`. An item that is too large is
+ * rendered as an error, under `unreadable`.
+ */
 export function itemRow(
   call: Pick<Call, 'reportHidden'>,
   item: RangeEntry,
@@ -64,6 +67,10 @@ function contentOf(value: Uint8Array | undefined, text: string | undefined): obj
   return text === undefined ? { base64: btoa(toMapKey(value)) } : { text }
 }
 
+/**
+ * The bytes that a value takes in JSON in its usual form: as text if it is UTF-8, and otherwise as
+ * base64.
+ */
 function usualBytesOf(value: Uint8Array | undefined): number {
   if (value === undefined) return 0
   return textOf(value) === undefined ? base64BytesOf(value) : escapedBytesOf(value)

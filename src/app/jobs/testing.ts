@@ -52,7 +52,8 @@ export function testBackground(
       while ((await worker?.isSettled()) === false) await pause(realEnvironment, pollMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
-    // Last, it waits for the history's recorder, which checks its new records for erased users.
+    // Last, it waits for the history's recorder, which deletes a new record again if its entry has
+    // been erased.
     while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realEnvironment, pollMs, signal)
   }
 

@@ -62,8 +62,8 @@ export function errorOf(refusal: TeamRefusal): StoreError {
 }
 
 /**
- * Looks up the error for a message. One that is not in the table comes from the layer of actions,
- * or from a newer back end.
+ * Looks up the error for a message. A message that is not in the table comes from the general code
+ * that runs actions, or from a newer back end.
  */
 export function errorOfReason(reason: string): StoreError {
   const refusal = (Object.keys(refusals) as TeamRefusal[]).find(each => reasonOf(each) === reason)

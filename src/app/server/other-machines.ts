@@ -1,9 +1,12 @@
 /**
- * Version skew: during a deploy, a page from one machine asks the load balancer for scripts that
- * another machine lacks. That machine then fetches them from the others.
+ * Handles version skew. During a deploy, an app's machines run two versions. Ada may get the new
+ * page from one machine, while the load balancer sends her requests for its scripts to an old
+ * machine, which lacks them. That machine then fetches the scripts from the other machines.
  */
 
-/** Marks a request of another machine, which is not passed on again. */
+/**
+ * Marks a request that comes from another machine. It is not forwarded again, so no loop can form.
+ */
 const forwardedHeader = 'dynamesh-asked'
 const timeoutMs = 5000
 

@@ -42,7 +42,8 @@ export function shareAwareness(
   const publish = (): void => {
     const localState = awareness.states.get(awareness.clientID)
     try {
-      // Editors keep instances of classes there, which other providers send as JSON too.
+      // Editors keep class instances in the state. Other Yjs providers send those as JSON, so this
+      // one does too.
       room.set(
         localState && {
           name: '',
@@ -65,7 +66,7 @@ export function shareAwareness(
       if (before.get(client) !== state || !awareness.states.has(client))
         awareness.states.set(client, checkedState(state, doc))
       // An awareness drops a state that was last updated 30 seconds ago. Here the room decides who
-      // has gone.
+      // has gone, so `lastUpdated: Infinity` turns that timeout off.
       awareness.meta.set(client, {
         clock: awareness.meta.get(client)?.clock ?? 0,
         lastUpdated: Infinity
@@ -112,8 +113,9 @@ function changedClients(
 
 /**
  * The presence room has the name of the document's *log*, the list of its stored updates, so the
- * same permissions (*grants*) cover both. A room's name must be a text. If the log's name is none,
- * the room gets its beginning, because a grant covers a prefix, and a hash of the rest.
+ * same permissions (*grants*) cover both. A room's name must be a text. If the log's name is not
+ * valid UTF-8, the room's name is its decoded beginning, followed by a hash of the whole name. The
+ * beginning is kept because a grant covers a prefix.
  */
 function roomOf(log: Uint8Array): string {
   return (

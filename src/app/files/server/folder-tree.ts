@@ -1,4 +1,8 @@
-/** Walks a folder with the layout `user/group/id`, and skips whatever else lies in it. */
+/**
+ * Lists the uploaded files that a server stores in a folder. Their paths are `user/group/id`, and
+ * whatever else lies in the folder is skipped. A *group* is here the unit of access to files, such
+ * as one board (`files/reference.ts`), and not a cluster of browsers.
+ */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isPath, isUserSegment, nameOf } from '../../../files/reference.ts'
@@ -13,7 +17,8 @@ interface Walk {
 
 /**
  * A group's name may be too long for one folder name. It is then split after every 240 characters,
- * into nested folders of which all but the last end in `_`. This is true for such a folder.
+ * into nested folders of which all but the last end in `_`. Returns true for the name of a folder
+ * that ends in this way, and so is continued by a folder inside it.
  */
 const isContinued = (name: string): boolean => /^[a-z\d_-]{240}_$/.test(name)
 

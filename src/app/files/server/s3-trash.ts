@@ -1,7 +1,8 @@
 /**
- * Soft deletes of files in a bucket. The continuous backup does not copy that bucket, so a deleted
- * file waits here for the backup's retention, and `dynamesh undo` can bring it back. No route reads
- * it.
+ * Soft deletes for an app's uploaded files, if those are stored in an S3 bucket. The continuous
+ * backup does not copy that bucket, so it could not bring a deleted file back. Instead, the file is
+ * moved to a trash folder in the same bucket. It stays there for as long as backups are kept, and
+ * `dynamesh undo` can restore it. No HTTP route serves a file from the trash.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { FileStorage } from './file-storage.ts'
@@ -21,7 +22,9 @@ export class S3Trash {
 
   /**
    * Wraps a storage, so that a delete first copies the file to the trash. If `keeps` is false, a
-   * delete copies nothing. Erasing a user empties her part of the trash in either case.
+   * delete copies nothing. Erasing a user empties her part of the trash in either case. The deletes
+   * are among a storage's optional `extended` calls, so a storage without those is returned as it
+   * is.
    */
   around(storage: FileStorage, keeps: boolean): FileStorage {
     const { extended } = storage
@@ -89,7 +92,8 @@ export class S3Trash {
 
 /**
  * True for errors of a copy that must not prevent the delete: the file is archived, the server
- * cannot copy, or the bucket is full. An outage is not among them, because it passes.
+ * cannot copy, or the bucket is full. An outage is not among them: it is temporary, so the delete
+ * fails and can be tried again.
  */
 function cannotBeCopied(error: unknown): boolean {
   const { status, s3Code } = isStoreError(error) ? error.details : {}

@@ -10,8 +10,9 @@ const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit =
   digit.charCodeAt(0)
 )
 /**
- * Reusable arrays of character codes, indexed by their length. `String.fromCharCode` makes a flat
- * string of one, while a concatenated string would have to be flattened to serve as a map's key.
+ * Reusable arrays of character codes, one for each length up to 96. `String.fromCharCode` turns
+ * such an array into a flat string at once. A string that is built by concatenation would be a
+ * rope, which V8 must flatten before it can serve as a map's key.
  */
 const codeLists: readonly number[][] = Array.from({ length: 97 }, (_, length) =>
   Array.from({ length }, () => 0)
@@ -65,6 +66,7 @@ export function toHex(bytes: Uint8Array): string {
 /** Lower-case hexadecimal text of the bytes from `start` to `end`. */
 export function partAsHex(bytes: Uint8Array, start: number, end: number): string {
   const codes = codeLists[2 * (end - start)]
+  // No reusable array is that long, so the two halves are converted separately.
   if (codes === undefined)
     return partAsHex(bytes, start, (start + end) >> 1) + partAsHex(bytes, (start + end) >> 1, end)
   for (let index = start, at = 0; index < end; index++) {

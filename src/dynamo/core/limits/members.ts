@@ -58,8 +58,8 @@ export const waitingChangesMax = 50_000
 /** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */
 export const claimBytesMax = 1000
 /**
- * The last part of the limits on keys, siblings and hints. Only new writes may use it, and no other
- * peer more than half of it.
+ * The share of each limit on keys, siblings and hints that is held in reserve. Only new writes may
+ * use the reserve, and no other peer may use more than half of it.
  */
 export const reservedShare: number = 1 / 16
 /** Senders whose use of a reserve is remembered; the least recent is forgotten first. */
@@ -127,8 +127,8 @@ export const rangeBytesMax: number = 256 * 1024
 /** Operations that may wait for one key in a replica; past it they are answered `overloaded`. */
 export const keyQueueMax = 1024
 /**
- * Peers per partition from which an owner records missing copies; past it the oldest entry is
- * forgotten. (*wire*)
+ * Peers that an owner remembers for each partition, as those whose copies it has yet to receive;
+ * past it the oldest is forgotten. (*wire*)
  */
 export const lackedPeersMax = 64
 /**
@@ -143,7 +143,10 @@ export const epochLeaseSize = 1024
  * toward W, and a server that owns the key leaves it to anti-entropy.
  */
 export const hintBytesPerTargetMax: number = 64 * 1024 * 1024
-/** Hints for one peer past which a server adds none that it can do without. Each is in memory. */
+/**
+ * Hints for one peer, past which a server adds no optional hint: one for a copy that the server
+ * keeps anyway. The limit exists because each hint is in memory.
+ */
 export const optionalHintsMax = 65_536
 /** Hints in one delivery batch. */
 export const hintBatchMax = 64
@@ -156,8 +159,8 @@ export const rowCacheMax = 4096
 /** Bytes of values of the rows kept decoded in memory. */
 export const rowCacheBytesMax: number = 32 * 1024 * 1024
 /**
- * Gossip messages a second that are processed of one peer, and half of those of all. The direct
- * exchange makes up for the rest.
+ * Gossip messages of one sender that a peer processes in a second. All senders together get twice
+ * as many. The members' direct exchange of views makes up for dropped messages.
  */
 export const gossipPerSecondMax = 200
 /** Keys read in one step while copies are handed off, discarded or dropped. */
@@ -192,8 +195,8 @@ export const givenPartitionsMax = 256
  */
 export const givenKeysMax = 8192
 /**
- * Handoff batches on their way from a server with few requests to another server. Otherwise it is
- * one.
+ * Handoff batches that may be on their way to one peer at a time, where that does not delay
+ * requests, as from a server with few requests to another server. Otherwise only one is.
  */
 export const transferSlicesMax = 6
 /** Peers that receive handoff at the same time after a ring change; the others wait. */
@@ -286,8 +289,9 @@ export const relayGrantsMax = 1000
 /** Longest gossip message in bytes; a longer one is not decoded. (*wire*) */
 export const gossipBytesMax: number = 64 * 1024
 /**
- * Fewest connected peers outside the mesh to which a peer announces its message ids each second. It
- * is half of gossipsub's default, because view comparison makes up for missed messages.
+ * Gossipsub sends whole messages to a few peers (its *mesh*), and each second announces the
+ * messages' ids to some others. This is the least number of those others. It is half of gossipsub's
+ * default, because view comparison makes up for missed messages.
  */
 export const gossipLazyMin = 3
 /**

@@ -1,10 +1,10 @@
 /**
  * A member's *placement* is its weight and its zone. While copies move to a new placement, the
- * member's record also names the former one, which still serves.
+ * member's record also names the former placement, by which the serving ring is still computed.
  *
- * A member record is signed and stored, so it cannot gain a field: a peer refuses one that it does
- * not know. So the former placement is encoded as the record's last address, like `/former/4/6575`
- * for the weight 4 and the zone `eu`, whose name is in hexadecimal.
+ * The signed member record cannot get a new field for that, because peers of earlier releases
+ * refuse a record with an unknown field. So the former placement is encoded as the record's last
+ * address, like `/former/4/6575` for the weight 4 and the zone `eu`, whose name is in hexadecimal.
  */
 import { fromHex, toHex } from '../bytes/bytes.ts'
 import { decodeUtf8, encodeUtf8 } from '../bytes/codec.ts'

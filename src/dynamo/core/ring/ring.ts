@@ -8,15 +8,16 @@
  *
  * Each partition ranks the peers in a pseudo-random order of its own, its *walk* (`token.ts`,
  * `head-start.ts`). Each peer has a *capacity*, the most partitions that it may own
- * (`capacity.ts`). A stable matching then gives each partition the nearest peers that have capacity
- * left (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in each zone
- * that should have one (`zones.ts`), then the others. A partition that finds no suitable peer with
- * capacity gets one by a swap with other partitions (`augmenting-path.ts`).
+ * (`capacity.ts`). A stable matching then gives each partition the first peers of its walk that
+ * have capacity left (`deferred-acceptance.ts`). First the durable owners are placed, then one
+ * owner in each zone that should have one (`zones.ts`), then the others. A partition that finds no
+ * suitable peer with capacity gets one by a swap with other partitions (`augmenting-path.ts`).
  *
- * Priorities when goals conflict: N distinct owners, then durable ones, then that no peer owns more
- * than 1.67 times its share, then zones. An unmet goal becomes a warning.
+ * When goals conflict, they count in this order: a partition has N distinct owners; it has enough
+ * durable owners; no peer owns more than 1.67 times its share; the owners are in different zones.
+ * An unmet goal becomes a warning.
  *
- * What it does not know: whether a peer is alive, and how large partitions are. It balances
+ * The ring does not know whether a peer is alive, or how large partitions are. It balances
  * partitions, not bytes.
  */
 import { assignOwners, type Assignment } from './assignment.ts'

@@ -10,8 +10,8 @@
  *
  * So the old dots are kept in two kinds of *markers*. Each sibling has a list of the request ids
  * that it has superseded, which all peers store and pass on, and a marker is a fake request id in
- * that list. Each has four parts of eight hex digits: a tag, the checksum of an actor, a counter,
- * and an ending. The two kinds are:
+ * that list. A marker has four parts of eight hex digits: a tag, the checksum of an actor, a
+ * counter, and an ending. The two kinds are:
  *
  * - The *former dot* of a write that is sent again. It ends in the checksum of that write's
  *   request.
@@ -74,11 +74,16 @@ export function resentSiblingsIn(record: StoredRecord, context: CausalContext): 
     const actor = [...context.vector.keys()].find(known => checksumOf(known) === actorIn(marker))
     if (actor === undefined) return false
     const formerDot = { actor, counter: counterIn(marker) }
+    // The former dot counts as lost only if the record here does not cover it.
     return covers(context, formerDot) && !covers(record.context, formerDot)
   })
 }
 
-/** The writes of others that the writer of the request `own` has seen, latest first. */
+/**
+ * Returns the writes of other writers that the writer of the request `own` has seen, latest first.
+ * The list of seen writes also has markers, which are no writes: those of a former dot or of a
+ * series (`series.ts`) are left out.
+ */
 export function writesOfOthers(
   { context, writes }: Seen,
   own: RequestId

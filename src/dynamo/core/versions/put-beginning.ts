@@ -1,8 +1,9 @@
 /**
- * Decides which *creation marker* a put carries. A value that expires has such a marker, which
- * tells a renewal of Ada's cart from a new cart under the same key. The marker is a fake entry
- * among the writes that a context has seen (`Seen.writes`). `beginning.ts` has the story and the
- * format.
+ * Decides which *creation marker* a put carries. A value that expires has such a marker, which says
+ * when the value was first created. By it, replicas can tell whether a put has renewed Ada's cart,
+ * or has begun a new cart under the same key after the old one ended. The code calls the marker a
+ * *beginning*. Its *generation* rises with each such new value. The marker is a fake entry among
+ * the writes that a context has seen (`Seen.writes`). `beginning.ts` has the story and the format.
  *
  * This file is apart from that one, because a page reads markers before its first draw, and makes
  * none until its engine has loaded.
@@ -36,8 +37,8 @@ export function afterEnd(seen: Seen, wallMs: number): Seen {
 }
 
 /**
- * Moves the writer's own marker to the front of a list that is about to be truncated, and drops the
- * markers of earlier writers.
+ * Moves the writer's own marker, which is the first in the list, to the front, so that it survives
+ * when the list is truncated. It drops the markers of earlier writers.
  */
 export function beginningFirst(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   const own = writes.find(isBeginning)

@@ -5,11 +5,11 @@
  * drops exactly the deleted writes (`grave-exchange.ts`). Then it joins again.
  *
  * A member whose graves do not reach back to the beginning of the absence cannot name all deletes.
- * It is called *graveless*: it ran a release without graves, or has forgotten old ones. Only for
- * that case is there a *discard* (`discard.ts`). If such a member is known to have once held all of
- * this peer's copies of a partition, it *vouches* for that partition. Whatever it lacks now must
- * have been deleted. So this peer drops its old copies of the partition, and is refilled from
- * there.
+ * It is called *graveless*: it ran a release without graves, or has forgotten old ones. Say that
+ * Ada returns, and Ben is graveless. If Ben is known to have once held all of Ada's copies of a
+ * partition, he *vouches* for that partition: whatever he lacks now must have been deleted. So Ada
+ * *discards* her old copies of the partition (`discard.ts`), and Ben refills it. Copies are
+ * discarded in no other case.
  *
  * While a peer doubts, it is *closed*: it serves no request for its copies, and counts as joining.
  * Its hints are still delivered. Its callers' writes go to other coordinators, or are kept here
@@ -99,8 +99,9 @@ export class Rejoin extends Machine<RejoinDependencies> {
     // The member's graves begin at the cluster time `timeMs - gravesMs`. It counts as *graveless*
     // if that is too late to cover this peer's absence.
     const isGraveless = this.dependencies.absence.isFarAhead(timeMs - gravesMs)
-    // A graveless member that doubts or lacks copies may be able to refill more partitions in a
-    // moment, so it is asked again.
+    // `mayVouch` says that the member is up, and does not doubt its own copies. A graveless member
+    // that doubts or lacks copies may be able to refill more partitions in a moment, so it is asked
+    // again.
     const canRefillAll = mayVouch && gaps.size === 0
     if (!isGraveless || canRefillAll) this.#answered.add(from)
     if (isGraveless && mayVouch) this.#gapsOfGraveless.set(from, gaps)

@@ -46,10 +46,10 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     if (record === undefined) return
     this.isUnderWay = true
     if (!isSame(record, wanted)) {
-      // Gaps that a restart has left are given time to close first. Another peer ends all gaps with
-      // one reply, once it has sent everything. If the move began now, that reply would wait for
-      // the move's copies too, and the restart's gaps would stay open for as long as the move
-      // takes.
+      // This server may still have gaps from its restart, which get time to close first. A donor
+      // closes all of this server's gaps with one message, once it has sent all that it has for
+      // this server. If the move began now, that message would wait for the move's copies too, and
+      // the restart's gaps would stay open for as long as the move takes.
       const untilMs = this.nowMs + (record.former === undefined ? placementMs.restart : 0)
       while (!gaps.isEmpty && this.nowMs < untilMs) yield* this.io.sleep(placementMs.poll)
       const former = record.former ?? { weight: record.weight, zone: record.zone }
@@ -101,7 +101,8 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     const { routing, detector, rpc, wireVersions } = this.dependencies
     if (owner === routing.self || !routing.isReachable(owner)) return true
     if (!wireVersions.has(owner)) {
-      // A distant owner is dialled first, so that a slow dial does not count as a missed reply.
+      // No wire version is known of this owner, so it is not connected. A ping dials it first, and
+      // the next poll asks it. Otherwise a slow dial would count as a missed reply.
       detector.ping(owner)
       return false
     }
@@ -112,6 +113,11 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     return typeof reply === 'object' && reply.isFilled
   }
 
+  /**
+   * True if this peer expects no more copies from any reachable peer. `rings` is the digest of the
+   * asker's serving and next ring. If this peer has other rings, it may not know its gaps yet, and
+   * says no.
+   */
   #isFilledHere(rings: string): boolean {
     const { routing, gaps, detector, membership } = this.dependencies
     // Just after a start, a peer that is not reachable may be about to connect.

@@ -89,7 +89,10 @@ export class Evictions extends Machine<EvictionsDependencies> {
     for (const record of evicted) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
   }
 
-  /** A durable member is evicted for an absence only while it leaves, and only by an operator. */
+  /**
+   * A durable member is evicted for an absence only while it is leaving, and only if this peer has
+   * an operator's ticket.
+   */
   #mayEvictForAbsence({ durable, status }: MemberRecord): boolean {
     const { gate, membership } = this.dependencies
     if (!durable) return !isGone(status)

@@ -2,11 +2,15 @@
  * A probation period against churn, called *settling*. A new device owns no partition at first, so
  * a short visit moves no data. It has weight 0 until it has been connected for `settleMs`, and then
  * joins the ring like any other peer. A device that returns after its eviction goes through the
- * same probation. Where no server stores data, a device joins at once, unless its program has asked
- * for a longer probation than a browser's default.
+ * same probation.
  *
- * Until the device first owns a partition, its incarnation number is 0, also after a reload. Other
- * peers therefore leave it out of their membership views (`isTransientClient`).
+ * If no server stores data, only tabs hold it, and they may close at any moment. So a new device
+ * then joins at once, to add a copy. The exception is a device whose program has asked for a longer
+ * probation than a browser's default.
+ *
+ * Until the device first owns a partition, the incarnation number in its member record, which
+ * otherwise rises with each start, stays 0. By that number, other peers know to leave it out of
+ * their membership views (`isTransientClient`).
  */
 import { settleMsBrowser } from '../../core/limits.ts'
 import { storesData, type MemberRecord } from '../../core/members/member-record.ts'
@@ -36,8 +40,8 @@ export class Settling extends Machine<SettlingDependencies> {
   readonly #options: SettlingOptions
   readonly #timer = new Timer(this.io, () => this.#tick())
   /**
-   * The time in contact. It is counted in checks, so that a suspension of the device does not
-   * count.
+   * The time in contact. Each tick of the timer adds its interval. The clock is not used, so the
+   * time for which the device was suspended does not count.
    */
   #connectedMs = 0
 
@@ -65,7 +69,7 @@ export class Settling extends Machine<SettlingDependencies> {
     if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#mustJoinAtOnce ? 0 : checkEveryMs))
   }
 
-  /** True if no server keeps the data. The other owners are tabs, which may close at any moment. */
+  /** True if the probation is skipped, because no server keeps the data (see the file's head). */
   get #mustJoinAtOnce(): boolean {
     const { membership } = this.dependencies
     if (!membership.knowsMembers || hasStoringServer(membership.view)) return false

@@ -7,7 +7,8 @@
  * *donor*, under a lease that lasts while it keeps sending. The others are told to ask later, and
  * then find no difference. So each record travels about once.
  *
- * Replies cover only durable copies, because the asking peer may drop its own in response.
+ * Replies cover only the copies that are on this peer's disk, because the asking peer may delete
+ * its own copy once it learns that this peer has it.
  *
  * A request names *prefixes* of ring positions, each a node of the Merkle trie, with the asking
  * peer's hash (`sum`). One level of the trie, at the depth `partitionBits`, is the partitions.
@@ -37,7 +38,7 @@ import { packDigests, packEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 
-/** Silence of a donor after which another may send the partition. */
+/** If a donor has sent nothing for this long, another peer may become the partition's donor. */
 const leaseMs = 4000
 /**
  * Longest wait for a donor that is not silent. Such a donor could be lying about having more
@@ -87,8 +88,8 @@ interface DraftReply {
 }
 
 /**
- * The partitions that a donor took on in one request share a lease, so a copy of any of them shows
- * that it is not silent.
+ * The partitions that a donor took on in one request share a lease, so a record that the donor
+ * sends for any of them renews the lease for all.
  */
 interface DonorLease {
   readonly donor: PeerId
@@ -217,6 +218,8 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
     const { index } = this.dependencies
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
+    // No answer is possible while a partition's hash is not loaded, or while its index still lists
+    // copies that are being deleted.
     if (partitions.some(partition => !index.trie.isKnown(partition) || index.isLosing(partition)))
       return 'later'
     if (asked.depth > partitionBits) return 'needs-entries'
@@ -254,8 +257,8 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
 
   /**
    * Makes the asking peer the partition's donor, if it may be. Admission control can delay that, to
-   * leave capacity for requests. It is skipped while this peer is joining, because it is not in the
-   * serving ring yet.
+   * leave capacity for requests. A joining peer skips admission control, because it is not in the
+   * serving ring yet, and so has few requests to protect.
    */
   #mayDonate(asking: DonorLease, partition: number): boolean {
     const from = asking.donor

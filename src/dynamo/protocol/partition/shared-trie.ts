@@ -59,7 +59,10 @@ export class SharedTrie {
     })
   }
 
-  /** The partition that a prefix lies in, or those below it that both own. */
+  /**
+   * Returns the partition that a prefix lies in. For a prefix that spans several partitions, it
+   * returns those of them that both peers own.
+   */
   partitions({ depth, prefix }: Prefix): readonly number[] {
     const { partitionBits } = this.#trie
     if (depth >= partitionBits) return [Math.floor(prefix / 2 ** (depth - partitionBits))]
@@ -75,13 +78,15 @@ export class SharedTrie {
     return depth === 0 || depth % 4 === this.#trie.partitionBits % 4
   }
 
-  /** True for a prefix at or below the level of the partitions. */
+  /** True for a prefix that is one partition, or a part of one. */
   isBelowPartitions({ depth }: Prefix): boolean {
     return depth >= this.#trie.partitionBits
   }
 
   /**
-   * The entries below a prefix, at most `most` of them, of partitions whose entries are in memory.
+   * Lists at most `most` entries below a prefix. An *entry* is a leaf of the trie: a key's position
+   * on the ring (`place`) and its hash. Only the partitions whose entries are in memory are
+   * covered.
    */
   entries(below: Prefix, most: number): readonly ListedEntry[] {
     const entries: ListedEntry[] = []

@@ -113,9 +113,9 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   /**
-   * True if the peer's copy has a value. The base class asks this of fallbacks. A fallback that
-   * holds only a delete does not know what else the owners have, so its reply cannot show that the
-   * key is empty.
+   * True if the peer's copy has a value. Only then does a fallback's reply count towards the
+   * quorum. A fallback that holds only a delete does not know what else the owners have, so its
+   * reply cannot show that the key is empty.
    */
   protected holdsValue(peer: PeerId): boolean {
     const copy = this.#copies.get(peer)

@@ -45,7 +45,8 @@ export class PutSequencer extends Machine<{ readonly io: Io }> {
   #waitingBytes = 0
 
   /**
-   * Calls `start` once the puts before this one are acknowledged, with the time that is left then.
+   * Calls `start` once the puts before this one are acknowledged. The put that `start` gets has its
+   * timeout reduced by the time that it has waited here.
    */
   inOrder(
     from: PeerId,
@@ -72,8 +73,8 @@ export class PutSequencer extends Machine<{ readonly io: Io }> {
         return answered(notTried)
       this.#waitingBytes += bytes
       // Wait for the first missing predecessor. `#end` fires this timer early when that put ends,
-      // and `tryStart` then looks again. Otherwise it fires at the timeout, which also ends puts
-      // that wait for each other.
+      // and `tryStart` then looks again. Otherwise it fires at the timeout, so even puts that name
+      // each other in `after` do not wait for ever.
       const timer = new Timer(this.io, () => {
         sequenced.waiting.delete(timer)
         this.#waitingBytes -= bytes

@@ -27,7 +27,10 @@ export class RangeServer extends Machine<
 > {
   readonly #scans = new Semaphore(rangeScansMax)
   readonly #requestsByPeer = new FairShare<PeerId>()
-  /** Open requests, by sender and id. A reader that has waited for long sends its request again. */
+  /**
+   * Open requests, by sender and id. A reader that has waited for long sends its request again, and
+   * that duplicate is ignored while the first is being served.
+   */
   readonly #open = new Set<string>()
 
   fetch(from: PeerId, fetch: MessageOf<'fetch-range'>): void {
@@ -86,8 +89,8 @@ export class RangeServer extends Machine<
 }
 
 /**
- * Decodes a row for a reply. A large item is sent without its values, which the reader gets from
- * one owner.
+ * Decodes a row for a reply. A large item is sent without its values, which the reader then fetches
+ * separately, from only one of the owners.
  */
 function copyOf({ key, value }: ScannedRow, valueBytesMax: number): KeyCopy {
   const { record } = decodeRow(value)

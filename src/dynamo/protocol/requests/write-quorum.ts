@@ -33,9 +33,9 @@ export function hasWriteQuorum(tally: QuorumTally, quorum: WriteQuorum): boolean
 
 /**
  * Returns true if W of the acknowledgements count in one ring. A fallback counts in both rings,
- * because its hint takes the write to an owner. A former owner has no hint, and counts in neither.
- * A sloppy put prefers availability: it does without the quorum of a ring in which no further owner
- * can reply.
+ * because its hint takes the write to an owner. A peer that was an owner when the put began, but is
+ * in neither ring any more, has stored no hint, and counts in neither. A sloppy put prefers
+ * availability: it does without the quorum of a ring in which no further owner can reply.
  */
 function hasQuorumAmong(
   owners: readonly PeerId[],

@@ -7,8 +7,9 @@
  * or the operator has asked to *start anew* (`DYNAMESH_START_ANEW`).
  *
  * The folder's *label* is its manifest, `app.json` (`layout.ts`). An *authority* is the public half
- * of a cluster key. An app can have further servers in two ways: `machines` are equal machines that
- * all store the data, and `join` names servers that this one only joins.
+ * of a cluster key. An app can have further servers in two ways: `machines` all run this app, and
+ * each stores the data. `join` names servers that store the data for this one, which then needs no
+ * store of its own.
  */
 import { link, readdir, readFile, rename, stat } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
@@ -60,7 +61,7 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   // An app that has had a key has also had a store. If this folder has no data, and no other server
-  // is named that could have them, the volume is missing.
+  // is named that could have the data, the volume is missing.
   const mayHaveLostVolume = hadKey && !hasData && !joins
   if (mayHaveLostVolume && !startAnew) throw noStoreError(folder)
   const clusterKey = await keyOf(settings, found)

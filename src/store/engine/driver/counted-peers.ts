@@ -37,13 +37,15 @@ interface Counting extends Routing {
 /**
  * Like {@link countedOf}, but also applies the rules 2 and 4. A server is in *island mode* while it
  * is cut off from the majority, and serves its clients from its own replica. Rule 2 applies only to
- * the calls of devices. A program that writes on a server was promised two disks for its writes.
+ * the calls of devices. A program that runs on a server still needs both servers, because it relies
+ * on each acknowledged write being on two disks.
  */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
   for (const island of routing.islands.servers)
     if (peers.includes(island) && routing.isReachable(island)) return [island]
   const counted = countedOf(routing, peers)
   const { members } = routing.ring()
+  // A peer is *awaited* just after this peer's start, while it may still be about to connect.
   const isMissing = (peer: PeerId): boolean =>
     !routing.isReachable(peer) && !routing.detector.isAwaited(peer)
   if (routing.isDurable(routing.self) || !counted.some(isMissing)) return counted

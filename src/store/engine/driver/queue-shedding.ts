@@ -2,9 +2,10 @@
  * Load shedding for the call queue. If calls keep arriving faster than they are served, the excess
  * fails however long it waits. So the queue should refuse the excess soon, and not at its timeout.
  *
- * Only a *lasting* overload has an excess. It begins while the number of open calls still grows,
- * and its calls go on failing for a second while others are served. In these cases, for example,
- * every call keeps its whole timeout:
+ * Calls are shed only in a *lasting* overload, which has two signs. The first refusal comes while
+ * the number of open calls is still growing. And refusals then go on for a second, while other
+ * calls are served. Not all lateness is of that kind. In these cases, for example, nothing is
+ * shed, and every call keeps its whole timeout:
  *
  * | the calls are late because of | why that is no lasting overload                                |
  * | ----------------------------- | -------------------------------------------------------------- |
@@ -26,7 +27,7 @@ const streakMs = { grown: 1000, lasting: 1000, quiet: 1000 } as const
 const stalledMs = 1000
 /**
  * In a lasting overload, a new call is excess if it would wait for more than this share of the time
- * that it can spare.
+ * that it can spare, which is its timeout less the usual latency.
  */
 const filledShare = 0.7
 /**
@@ -54,7 +55,10 @@ export class QueueShedding {
   /** The moving average of the latency, over about 16 calls. */
   #latencyMs = 0
   #workPerMs = 0
-  /** The most calls that were open at once since the queue was last empty, and when that was. */
+  /**
+   * The most calls that were open at once since the queue was last empty, and when that peak was
+   * reached.
+   */
   readonly #peak = { calls: 0, atMs: Number.NEGATIVE_INFINITY }
 
   /** A call has come, and so many are open now. `isFirst` is true if no other call waits. */
@@ -92,7 +96,10 @@ export class QueueShedding {
     return workAhead > filledShare * (timeoutMs - this.#latencyMs) * this.#workPerMs
   }
 
-  /** True if an excess call has had its chance, and the overload is still there. */
+  /**
+   * True if an excess call must be refused now: it has waited for its share of the timeout, and the
+   * overload is still there.
+   */
   isDue(nowMs: number, timeoutMs: number, waitedMs: number): boolean {
     return waitedMs >= excessWaitShare * timeoutMs && this.#isLasting(nowMs, timeoutMs)
   }

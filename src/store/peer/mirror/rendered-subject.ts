@@ -170,6 +170,8 @@ class Hydration implements FirstRows {
           continue
         }
         const { view } = patch
+        // A first patch replaces all earlier ones, so the merge starts over. A view that is not
+        // known yet is treated in the same way.
         const isFirst = patch.isFirst || view?.isKnown === false
         if (isFirst) {
           mark = noMark
@@ -310,7 +312,8 @@ class Hydration implements FirstRows {
     const unseen = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
     // A sibling of the device survives if it is rendered too, if it is not stale, or if it is
     // *later*. It counts as later if the device has seen all rendered writes, and the sibling is
-    // newer than one of them. An edit of the rendered rows is such a sibling.
+    // newer than one of them. For example, Ada's edit of a rendered row is later, even if her clock
+    // is behind the server's and makes that edit look stale.
     const isLater = ({ hybridTime }: SiblingInfo): boolean =>
       unseen.length === 0 && writes.some(([, , time]) => hybridTime > time)
     const surviving = (onDevice ?? []).filter(
@@ -379,7 +382,10 @@ function itemOf(
 
 type Siblings = Pick<ReceivedItem, 'siblings'>
 
-/** Names the values of an item. An item without any is like none. */
+/**
+ * Returns a text that identifies an item's values, by their dots. An item that has only deletes
+ * gets the same text as a missing item.
+ */
 function versionOf(item: Siblings | undefined): string {
   const dots = item?.siblings.flatMap(({ dot, value }) => (value === undefined ? [] : dot)) ?? []
   return dots.toSorted().join()

@@ -12,9 +12,10 @@
  * into an async iterable.
  *
  * `numbers.during` gives a write the sequence number by which a leader deduplicates it.
- * `tab.direct` is set only while this tab is the leader itself. `tab.headStart.end()` starts the
- * engine now, where it would first let the page draw. `tab.unawaited` reports the failure of a call
- * that nobody awaits.
+ * `tab.direct` is set only while this tab is the leader itself. The engine's start is normally
+ * delayed until the page has drawn, and `tab.headStart.end()` ends that delay. `tab.isEarly` says
+ * that reads may still be answered early. `tab.unawaited` reports the failure of a call that nobody
+ * awaits.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
@@ -215,7 +216,8 @@ function reads(tab: Tab): SpecialCalls {
     changes: ({ signal }, asked) => carriedChanges(tab.calls, asked, signal),
     offline: ({ signal, back }) => tab.calls.run('offline', [], { signal, attempt: () => back }),
     group: ({ signal, back }) => tab.calls.run('group', [], { signal, attempt: () => back }),
-    // Each leader asks the tab for all that it needs.
+    // A visit of a presence room needs no state here: a new leader asks the tab for the visitor's
+    // state through `back`.
     visit: ({ back }, room) => tab.calls.run('visit', [room], { attempt: () => back }),
     keys: (_, listing) =>
       pulled<KeyInfo>(undefined, async (push, signal) => {
@@ -308,8 +310,9 @@ function writes(tab: Tab): SpecialCalls {
     update: ({ back }, key, waitPolicy, request, shown) => {
       const shownWithId = shown && { ...shown, requestId: requestIdOf(request) }
       // An edit that is on the screen was made to the result of this tab's earlier edits, and so
-      // contains them. It counts as overwriting the key: once a leader has executed it, it does not
-      // repeat an earlier call for that key (`README.md`).
+      // contains them. So it counts as overwriting the key, which the second argument of `during`
+      // says. Once a leader has executed this edit, that leader skips any earlier call for the key
+      // that is sent again (`README.md`).
       const updating = numbers.during(request, shown !== undefined, asked =>
         updates.carry(back, key, waitPolicy, request, asked, shownWithId)
       )
@@ -379,7 +382,8 @@ function others(tab: Tab): SpecialCalls {
     offerParts: ({ signal, back }) =>
       tab.calls.run('offerParts', [], { signal, attempt: () => back }),
     forget: async (_, options) => {
-      // The data stays if the page is closed before the engine has deleted it.
+      // If the page were closed before the engine has run, the data would stay. So the engine
+      // starts now.
       tab.headStart.end()
       const result = await tab.calls.run('forget', [options])
       if (!options.isCheckOnly) await tab.forgotten()
