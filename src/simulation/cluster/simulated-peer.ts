@@ -96,7 +96,7 @@ export class SimulatedPeer implements RunHost {
 
   /** Starts with what the storage holds; one that is about to stop starts again after that. */
   start(): void {
-    if (this.#isStopping) this.#startsAfterStop = true
+    this.#startsAfterStop = this.#isStopping
     if (this.#run !== undefined) return
     this.#runs += 1
     this.parts.observer.noted(this.peer, `starts, run ${this.#runs}`)

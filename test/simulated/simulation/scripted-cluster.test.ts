@@ -47,3 +47,14 @@ test('an observer hears by `threw` what a peer has thrown', async () => {
   await cluster.run(100)
   expect(heard).toMatchObject([broken, { code: 'ERR_OPTIONS' }])
 })
+
+test('a start during a stop restarts the peer once, and its next stop lasts', async () => {
+  const cluster = await simulateCluster()
+  const stopped = cluster.stop(ada)
+  cluster.start(ada)
+  await stopped
+  await cluster.settle()
+  expect(cluster.peer(ada).isRunning).toBe(true)
+  await cluster.stop(ada)
+  expect(cluster.peer(ada).isRunning).toBe(false)
+})
