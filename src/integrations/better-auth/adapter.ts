@@ -92,8 +92,9 @@ export function dynameshAdapter(
       const session = await local.first('session', where)
       if (session !== undefined) await signOuts.add(session.id)
     }
-    // A write also cleans up, at most once in `abandonedAfterMs`, after the changes that a crash
-    // has interrupted. Each such change has left an *intent record*.
+    // A change of several keys first stores an *intent record*, which says what it is about to do.
+    // If the process crashes halfway, that record stays. Before a write, `beforeWrite` starts to
+    // clean up after such abandoned changes, at most once in `abandonedAfterMs`.
     let nextRecoveryMs = 0
     const beforeWrite = (table: string): void => {
       // Better Auth may not have published its version yet when the adapter was opened.
@@ -121,6 +122,7 @@ export function dynameshAdapter(
         await backedUp(peer)
         return result
       } finally {
+        // This rolls the transaction back, unless `end(true)` above has committed it.
         await queries.end(false)
       }
     }

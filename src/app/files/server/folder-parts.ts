@@ -1,7 +1,11 @@
 /**
- * Resumable uploads into a folder. What has arrived of a file lies below `.parts`, and its length
- * is the offset at which the device resumes. It is flushed and checked only when it is whole, so
- * after a power failure an upload may have to begin again, but a wrong file is never stored.
+ * Resumable uploads for the file storage that is a folder on the server's disk. A device sends a
+ * file in several requests, each with one *part* of its bytes. The server collects them in a
+ * partial file below `.parts`, whose length is the offset at which the device resumes.
+ *
+ * The partial file is flushed to the disk, and checked against the size and hash that the device
+ * has announced, only when it is whole. So a power failure can damage a partial file. The check
+ * then fails and the upload must begin again, but a wrong file is never stored.
  */
 import { createHash } from 'node:crypto'
 import { constants, createReadStream } from 'node:fs'
