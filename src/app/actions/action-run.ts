@@ -103,7 +103,8 @@ export class ActionRun implements Attempt {
   readonly claims: Claims
   readonly expiresAt: number
   /**
-   * True if a back end of 0.3.0 may have answered the action so long ago that no record is left.
+   * True if the action is so old that a back end of release 0.3.0 may have answered it, and all
+   * records of that have expired since. Such an action is refused, because it might run twice.
    */
   readonly mayBeForgotten: boolean
   /** What the attempt is doing now, which is reported if it fails. */
@@ -114,7 +115,10 @@ export class ActionRun implements Attempt {
   /** The runner that this attempt has proposed, which names this back end. */
   #runner: Runner | undefined
 
-  /** Begins the requests that can be made while the action before this one runs. */
+  /**
+   * One device's actions run in order, so this attempt may be created while the previous action
+   * still runs. It uses that time to begin the prepare phase of Paxos, which calls no app code.
+   */
   constructor(
     dependencies: RunDependencies,
     { sender, action, inbox, retryState, isNew }: RunOptions
@@ -154,7 +158,10 @@ export class ActionRun implements Attempt {
     return { name: this.action.name, user: this.sender.user, id: this.action.id }
   }
 
-  /** Agrees on the decision ahead of `complete`, which also throws any failure of this call. */
+  /**
+   * Agrees on the decision before `complete` is called. This never rejects: if the agreement fails,
+   * `complete` throws that error later.
+   */
   async decideAhead(): Promise<void> {
     this.#agreement ??= this.#agree()
     await this.#agreement.catch(() => undefined)
@@ -299,8 +306,9 @@ export class ActionRun implements Attempt {
   #stepsOf(decision: Accepted): Steps {
     const { retryState, attempts } = this
     return new Steps(this.dependencies, {
-      // The decision may have a random salt, which keeps the steps of an action whose id is used
-      // again from being skipped as done (`deciding.ts`).
+      // Step records are stored under this name. If a device uses an action's id again, the old
+      // action's records could make the new one's steps look done. The decision may have a random
+      // salt, which gives them another name (`deciding.ts`).
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
@@ -347,8 +355,9 @@ export class ActionRun implements Attempt {
   }
 
   /**
-   * Ends an abandoned action. It will never release the claims that it meant to, so it frees its
-   * exclusive rights to release them, and a later action can take those rights.
+   * Ends an abandoned action. An action that means to release a claim, as a cancellation frees a
+   * seat, has first taken the exclusive right to release that claim. An abandoned action will never
+   * use those rights, so it gives them up, and a later cancellation can take them.
    */
   async #giveUp(decision: Accepted, answer: typeof abandoned): Promise<StoredAnswer> {
     await this.claims.giveUpRights(this.name, decision.claims)

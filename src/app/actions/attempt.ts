@@ -41,7 +41,10 @@ export interface RetryState {
   decideFailures: number
   /** Since when this back end has had no definition for the action's name. */
   readonly unknown: { sinceMs: number | undefined }
-  /** Since when the action has had too many unfinished calls of `decide` (`crash-markers.ts`). */
+  /**
+   * A back end stores a marker while it calls `decide`, so leftover markers suggest that the action
+   * crashes back ends (`crash-markers.ts`). This is the time since which there are too many.
+   */
   unendedSinceMs?: number | undefined
   /** The attempt of another back end that this one waits for, and since when. */
   otherRunner?: { readonly runner: Runner | undefined; readonly sinceMs: number } | undefined
@@ -65,11 +68,13 @@ export interface Attempt {
    */
   readonly name: string
   readonly retryState: RetryState
+  /** The unique names, such as a seat, that the action takes while it is decided. */
   readonly claims: Claims
   /** When the records that the attempt writes expire. */
   readonly expiresAt: number
   /**
-   * True if a back end of 0.3.0 may have answered the action so long ago that no record is left.
+   * True if the action is so old that a back end of release 0.3.0 may have answered it, and all
+   * records of that have expired since. Such an action is refused, because it might run twice.
    */
   readonly mayBeForgotten: boolean
   /** What the attempt is doing, or was doing when it threw. */
@@ -135,7 +140,8 @@ export async function runSteps(
     await withTimeout(dependencies, tasks.around(run), timeoutMs)
   } catch (error) {
     tasks.close(error)
-    // The timeout may fire in the middle of a step, which the next run would begin again.
+    // The timeout may fire in the middle of a step, such as sending a mail. The next attempt would
+    // begin that step again, so the step gets a little more time to end and record its result.
     await withTimeout(dependencies, tasks.settled(), lastStepMsMax).catch(() => undefined)
     throw error
   }

@@ -39,8 +39,8 @@ import { layoutOf, type View } from './view.ts'
 
 const changesAtOnce = 32
 /**
- * A weekly scrub finds what nothing else can, such as a changed helper under an unchanged
- * `version`.
+ * A weekly scrub repairs rows that have become wrong without any change in a feed. For example, the
+ * app has changed a helper of its function `rows`, and has not raised the view's `version`.
  */
 const scrubEveryMs = 7 * 86_400_000
 /** How long a stop waits for the last checkpoint, in case the servers are away. */
@@ -151,8 +151,9 @@ export class Deriver implements Derivation {
   }
 
   /**
-   * Opens the lists at their saved positions, and requests the scans that a start needs. A
-   * checkpoint counts only if the view still has the same `layout`.
+   * Opens the lists at their saved positions, and requests the scans that a start needs. `layout`
+   * is a digest of which lists the view uses and how. A checkpoint that was saved under another
+   * layout is ignored, and the view starts as if it had none.
    */
   async #resume(): Promise<Omit<Checkpoint, 'lists' | 'omitted'>> {
     const { lifetime, view, lists } = this.#dependencies
@@ -196,7 +197,9 @@ export class Deriver implements Derivation {
   }
 
   /**
-   * Reconciles the changes that a feed has skipped, without waiting for the rebuild of their list.
+   * A source's feed has skipped the changes since `sinceMs`, so the whole list is rebuilt, which
+   * can take long. Meanwhile this finds the recently written entries and reconciles them, so that
+   * their rows need not wait until the rebuild reaches them.
    */
   #missed(source: Source, sinceMs: number): void {
     // The rebuild of this list meets the same errors, and reports them.

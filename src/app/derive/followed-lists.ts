@@ -33,7 +33,9 @@ interface Followed {
 
 export interface Source extends Followed {
   readonly kind: 'source'
+  /** The source's scope, followed by its subscope if it is one. */
   readonly path: SourcePath
+  /** What the ids of this source's rows begin with. */
   readonly prefix: string
   /**
    * The entry of `fromGroups` that names the source's scope, with its digest, by which a change of
@@ -264,8 +266,10 @@ export class FollowedLists {
   }
 
   /**
-   * A feed has skipped changes. Scanning its list finds the entries that exist. A deleted source is
-   * found only by scanning the targets, and a deleted row only by scanning the sources.
+   * A feed has jumped to the present, because it had no cursor (`'new'`) or one of no use
+   * (`'reset'`). Scanning its list finds the entries that exist, but not those that were deleted
+   * meanwhile. The leftover rows of a deleted source entry are found only by scanning the targets.
+   * A row that was wrongly deleted is found only by scanning the sources.
    */
   #onFeedSkipped(list: FollowedList, reason: 'new' | 'reset'): void {
     this.scan(list, 'rebuild')

@@ -75,8 +75,8 @@ export interface Route {
 }
 
 /**
- * Finds the route of a path, or throws `ERR_USAGE`. By that code a client tells a wrong URL from a
- * key that has no value.
+ * Finds the route of a path, or throws a 404 with the code `ERR_USAGE`. A key that has no value is
+ * a 404 too, so a client needs the code to tell that its URL is wrong.
  */
 export function routeOf(path: string, mountedAt: string): Route {
   const below = path.startsWith(`${mountedAt}/`) ? path.slice(mountedAt.length) : ''

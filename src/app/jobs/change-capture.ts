@@ -59,12 +59,16 @@ const latestTimeOf = ({ siblings }: StoredRecord): number =>
 export const keepsHistory = (model: CheckedModel | undefined): boolean =>
   [...(model?.collections.values() ?? [])].some(({ history }) => history)
 
-/** The clocks are kept by peer, so that a clock outlasts a reload of the app's module. */
+/**
+ * The `#clock` of each peer. A reload of the app's module makes a new `ChangeCapture`, which must
+ * go on with the same clock.
+ */
 const clocks = new WeakMap<object, { time: number }>()
 
 export class ChangeCapture implements WriteCapture {
   /**
-   * The collections that have a hook. While this is `undefined`, any collection may have a hook.
+   * The collections that have a hook. Traced collections are in this set too, under their
+   * `tracedName`. While it is `undefined`, the hooks are unknown, and any collection may have one.
    */
   hooked: ReadonlySet<string> | undefined
   readonly recorder: HistoryRecorder
@@ -130,8 +134,8 @@ export class ChangeCapture implements WriteCapture {
    *
    * The time alone would not do. After `saw` has raised the clock to that of a server which is
    * ahead, the clock stands still until this server's own time has caught up, so several changes of
-   * an entry get the same time. The stamp rises with each write of the entry, whichever owner
-   * coordinates it.
+   * an entry get the same time. The stamp is a counter in the entry's vector clock, which rises
+   * with each write of the entry, whichever owner coordinates it.
    */
   #sortKeyOf({ wallMs, before, after, written }: AcceptedWrite): string {
     const latest = Math.max(this.#clock.time, latestTimeOf(before))
@@ -227,8 +231,8 @@ export class ChangeCapture implements WriteCapture {
   }
 
   /**
-   * Returns the writes that store a change event. With `keepMs`, a back end also writes the history
-   * record.
+   * Returns the writes that store a change event. `keepMs` is the retention of the history record.
+   * It is given only if that record is left to the worker that takes the event.
    */
   #eventWrites(
     collection: CheckedCollection,
@@ -256,8 +260,8 @@ export class ChangeCapture implements WriteCapture {
     // an app without any hook has no worker that would delete it.
     const isJustInCase = collection.history === undefined && this.hooked === undefined
     const expiresAtMs = isJustInCase ? head.at + actionRecordMsMax : forever
-    // A large event is split into parts, of which only the first is in the queue. That one is sent
-    // last, so whoever has it has the other parts too.
+    // A large event is split into parts, of which only the first is in the queue. The order is
+    // reversed so that this first part is sent last. Whoever has it then has the other parts too.
     return keys
       .map((key, at) => ({ key: keyBytes(key), value: parts[at] as Uint8Array, expiresAtMs }))
       .reverse()

@@ -77,9 +77,9 @@ export class Changes {
       const keepsValues = this.#dependencies.counts?.hasHistorySpace(change.list) ?? true
       await writeRecord(this.#dependencies, change, { keepMs, keepsValues })
     } catch (error) {
-      // The server's disk is full. The event of a delete still holds the deleted values, so the
-      // delete frees no space until its record is written. The server does take a record without
-      // values.
+      // On a full server, a delete must still free space. But its event holds the deleted values,
+      // and stays in the queue until the history record is written. So the record is written
+      // without those values, which even a full server takes.
       const isDelete = change.after === undefined
       const isServerFull = isStoreError(error) && error.code === 'ERR_QUOTA'
       if (!isDelete || !isServerFull) throw error

@@ -1,8 +1,9 @@
 /**
- * Publishes which collections have a hook, the app's trigger for writes. A server of
- * `dynamesh start --model` must capture the changes of those collections, but it has only the
- * model, which does not list hooks. So each back end stores the names in the cluster at its start,
- * replacing the earlier ones.
+ * Publishes which collections have a *hook*, a function of the app that a back end calls after each
+ * write. For that, the server that accepts the write must queue a change event. But a server that
+ * runs as `dynamesh start --model` has only the app's model, which does not list the hooks. So each
+ * back end stores the names of its hooked collections in the cluster at its start, replacing the
+ * earlier ones, and such servers read them there.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -30,7 +31,7 @@ export async function hookedNames({
   return (await hookedOf(peer).get(id, { ...majorityOf(peer).read, signal })).value ?? []
 }
 
-/** Tries until it is stored or the signal aborts, and never rejects. */
+/** Stores the names. It retries until that succeeds or the signal aborts, and never rejects. */
 export async function publishHooked(
   dependencies: ProposerDependencies,
   names: readonly string[]

@@ -18,8 +18,8 @@ export const erasedKey = (user: string): string => erasedKeyOfHash(hashOf(user))
 export const erasedKeyOfHash = (hash: string): string => `${reservedKeys.erasedUsers}${hash}`
 
 /**
- * The value of that key. It says what was erased, so that `dynamesh undo` and `dynamesh import`,
- * which put old data back, leave that out.
+ * The value of `erasedKey`. It says which of the user's data was erased. `dynamesh undo` and
+ * `dynamesh import` put old data back, and read this so as not to bring the erased data back too.
  */
 export interface Lockout {
   /** True if her own entries and her files in teams are erased too. */
@@ -28,7 +28,7 @@ export interface Lockout {
   readonly private: readonly string[]
 }
 
-/** Merges the siblings of that key: whatever one of them has erased counts as erased. */
+/** Merges the siblings of `erasedKey`: whatever one of them has erased counts as erased. */
 export function lockoutIn(values: readonly Uint8Array[]): Lockout | undefined {
   if (values.length === 0) return undefined
   const locks = values.map(bytes => JSON.parse(textOf(bytes) || '{}') as Partial<Lockout>)
@@ -55,7 +55,10 @@ export interface Answer {
   readonly error?: { readonly code: string; readonly message: string }
 }
 
-/** Of the answers of several back ends, the one that counts. */
+/**
+ * Several back ends may carry out one order, and each stores an answer. This prefers a success to
+ * an error, and an error to an empty answer.
+ */
 export function bestOf(answers: readonly Answer[]): Answer | undefined {
   return answers.find(({ done }) => done) ?? answers.find(({ error }) => error) ?? answers[0]
 }

@@ -59,6 +59,7 @@ async function addsMembers(
   team: string,
   change: Change
 ): Promise<boolean> {
+  // `'found'` is the founding of a team, which adds its first member.
   if (change.type !== 'add') return change.type === 'found'
   const members = new Set((await memberships.rowsOfTeam(team)).map(({ value }) => value.user))
   return change.users.some(user => !members.has(user))

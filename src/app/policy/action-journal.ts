@@ -84,8 +84,9 @@ export class ActionJournal implements Journal {
   }
 
   /**
-   * The writes that put the actions without an answer back into their inboxes, marked as lost. A back
-   * end refuses those, unless it has decided on them. `undefined` if a read has failed.
+   * Returns the writes that put the actions without an answer back into their inboxes, marked as
+   * lost, or `undefined` if a read has failed. A back end refuses an action with that mark, unless
+   * the servers still have an earlier decision to accept or refuse it.
    */
   async lost(read: FreshRead): Promise<readonly KeyValue[] | undefined> {
     const rows = await (this.#rows ??= this.#load())

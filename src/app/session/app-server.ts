@@ -52,9 +52,10 @@ export class AppServer {
   }
 
   /**
-   * The headers of each request: the app's own, the user that the page expects, and which server
-   * the browser's data came from. A server that has lost its data folder has a new key, so by that
-   * last header it can tell that it lacks the browser's data.
+   * The headers of each request: the app's own, the user that the page expects, and the cluster and
+   * public key of the server that the browser's data came from, with the time when that key was
+   * made. A server that has lost its data folder starts with a new key. When a browser names
+   * another key, that server can tell that it lacks the data which the browser has synced before.
    */
   async headers(user: string | undefined): Promise<Record<string, string>> {
     const own = user === undefined ? {} : { [userHeader]: encodeURIComponent(user) }

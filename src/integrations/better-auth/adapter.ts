@@ -92,9 +92,9 @@ export function dynameshAdapter(
       const session = await local.first('session', where)
       if (session !== undefined) await signOuts.add(session.id)
     }
-    // A change of several keys first stores an *intent record*, which says what it is about to do.
-    // If the process crashes halfway, that record stays. Before a write, `beforeWrite` starts to
-    // clean up after such abandoned changes, at most once in `abandonedAfterMs`.
+    // Before a row changes, an *intent record* is stored, which says what must be cleaned up after
+    // that change, such as old index entries. If the process crashes halfway, the record stays.
+    // `beforeWrite` starts such leftover clean-ups, at most once in `abandonedAfterMs`.
     let nextRecoveryMs = 0
     const beforeWrite = (table: string): void => {
       // Better Auth may not have published its version yet when the adapter was opened.

@@ -56,8 +56,9 @@ export class DocSync implements SyncedDoc {
   #part: DocPart | undefined
   readonly #cleanUps: WeakSet<Transaction>
   /**
-   * Yjs's automatic clean-ups (`clean-ups.ts`) wait here for the first edit, because a mere reader
-   * may have no permission to save them. It is `undefined` after that edit.
+   * Yjs changes a `Doc` by itself at times, to clean up after remote updates (`clean-ups.ts`).
+   * Those updates wait here for the user's first edit, because a user who only reads may have no
+   * permission to save them. It is `undefined` after that edit.
    */
   #deferredCleanUps: Uint8Array[] | undefined = []
   /** What the callers of `caughtUp` wait for. */
@@ -198,7 +199,9 @@ export class DocSync implements SyncedDoc {
 
   readonly #onPeerStopped = (reason: StoreError | undefined): void => {
     if (reason === undefined) return
-    // The peer's `stop()` and `leave()` are no failures, so only the status shows them.
+    // A peer that the app has ended by `stop()` or `leave()` has not failed, so only the status
+    // shows it. Any other end is reported as an error, also one that has wiped its data
+    // (`isForgotten`).
     const isFailure = reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true
     if (isFailure) this.#dependencies.failures.report(reason)
     this.#stopped.abort()

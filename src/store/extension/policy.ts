@@ -17,7 +17,10 @@ export interface OutboxPolicy {
    */
   isDependent(name: string): boolean
   dependenciesOf(write: KeyValue): readonly Dependency[]
-  /** True if a dependent write may overtake a write that waits for space on a full server. */
+  /**
+   * True if this dependent write may be sent ahead of earlier writes that a full server refuses.
+   * Ada's edit may wait for space, but her removal of the member who fills the server must not.
+   */
   mayOvertake(write: KeyValue): boolean
   openJournal(environment: JournalEnvironment): Journal
 }
@@ -81,12 +84,15 @@ export interface JournalEnvironment {
 export interface ReplicaPolicy {
   /** The priority of a write on a full disk: how much of the reserve it may use, from 0 to 1. */
   reserveShareOf(write: ReplicaWrite): number
-  /** True for a key that is still stored when the replica has `keysMax` keys. */
+  /**
+   * A replica that has reached its limit of keys (`keysMax`) refuses new ones. This is true for a
+   * key that it takes even then, such as one that holds users' rights.
+   */
   isSpareKey(key: Uint8Array): boolean
   /**
-   * The backup's restore point from which a point-in-time restore takes this key: the one that the
-   * operator has `chosen`, the `latest` one, or `both`. For example, a revoked login must come from
-   * the latest one, or the restore would revive it.
+   * Says from which state of the backup a point-in-time restore takes this key: from the one that
+   * the operator has `chosen`, from the `latest` one, or from a merge of `both`. For example, a
+   * revoked login must come from the latest one, or the restore would revive it.
    */
   restorePointOf(key: Uint8Array): 'chosen' | 'latest' | 'both'
   beginImport<Entry extends ImportedEntry>(environment: ImportEnvironment): ImportFilter<Entry>
@@ -108,7 +114,10 @@ export interface ImportedEntry {
 export interface ImportFilter<Entry> {
   /** Returns the entries to merge now. */
   before(entries: readonly Entry[]): Promise<readonly Entry[]>
-  /** The entries to merge when the owners have all others. */
+  /**
+   * Returns the entries that `before` has deferred. They are merged last, once the owners have
+   * stored all other entries of the import.
+   */
   takeDeferred(): readonly Entry[]
   /** The import has succeeded. */
   end(): Promise<void>

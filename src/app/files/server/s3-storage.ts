@@ -1,8 +1,9 @@
 /**
  * Files in a bucket of S3. Devices send and fetch the bytes themselves, by signed URLs.
  *
- * A file's path begins with its user and its group. Beside the files, the bucket has two folders of
- * empty marker objects: a *tombstone* for each deleted file, and an *arrival* for each finished
+ * A file's path begins with its user and its *group*. That is here the scope that the file belongs
+ * to, such as a team, and not a cluster of browsers. Beside the files, the bucket has two folders
+ * of empty marker objects: a *tombstone* for each deleted file, and an *arrival* for each finished
  * upload.
  */
 import { OptionReader } from '../../../store/support/option-reader.ts'
@@ -74,9 +75,10 @@ export function s3Storage(
     }
   }
   /**
-   * A path begins with its user, so the files of a group take a listing for each user. SeaweedFS
-   * sorts folders by their names, with `ann/` before `ann-marie/`, and S3 the other way round. So
-   * the users' folders are sorted here, and only the order within one folder is left to the server.
+   * Lists a group's files in the order of their paths, behind the path `after`. A path begins with
+   * its user, so this takes one listing for each user. Servers differ in their order: SeaweedFS
+   * puts the folder `ann/` before `ann-marie/`, and S3 the other way round. So the users' folders
+   * are sorted here, and only the order within one folder is left to the server.
    */
   async function* list(selection: Selection): AsyncGenerator<StoredFile> {
     const { group, hasSubgroups, after } = selection

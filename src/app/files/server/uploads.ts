@@ -255,7 +255,8 @@ export class Uploads {
       for await (const { path, storedAt } of extended.unfinished())
         if (Date.now() - storedAt > unfinishedMs) await extended.abandon(path)
     }
-    // The upload that has started this meets the same fault, and reports it.
+    // A failure is ignored here. The upload that has triggered this clean-up uses the same storage,
+    // so it meets the same fault, and reports it.
     clean().catch(() => {})
   }
 }

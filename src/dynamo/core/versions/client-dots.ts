@@ -42,8 +42,9 @@ export function isMintedBy(client: PeerId, actor: Actor): boolean {
 }
 
 /**
- * Returns the dot under which a device's backup holds an unsent write. It is the same in every
- * backup. It is one of the device's own, because owners accept no other unknown dot from a client.
+ * Returns the dot under which a device's backup holds an unsent write, which no owner has given a
+ * dot yet. It is derived from the request id, so every backup gives that write the same dot. It has
+ * a minting id of the device, because owners accept no other unknown dot from a client.
  */
 export function backupDot(device: PeerId, request: RequestId): Dot {
   const hash = toHex(sha256(encodeUtf8(`dynamesh backup ${request}`)))
@@ -52,8 +53,8 @@ export function backupDot(device: PeerId, request: RequestId): Dot {
 }
 
 /**
- * True for a write that a client had read, and that the coordinator of its successor did not know.
- * No context covers it.
+ * True for an unconfirmed write: a client said that its put supersedes this write, but the put's
+ * coordinator did not know it. Its dot is the placeholder, which no context covers.
  */
 export function isUnconfirmed({ dot }: SupersededWrite): boolean {
   return dot.actor === unconfirmedDot.actor

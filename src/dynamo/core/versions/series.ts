@@ -1,15 +1,19 @@
 /**
- * Deduplication of coalesced writes. A *series* is the offline edits of one key that replace each
- * other in the outbox, in one run of a device. Only the last edit is sent. But a backup of the
- * device's folder may hold an earlier one as unsent, and sends it when it is restored. That edit
- * must not come back as a sibling. The request ids of all the edits are too many to remember, so
- * one high-water mark stands for them all.
+ * Keeps an outdated offline edit from coming back as a sibling.
  *
- * That marker is encoded as a request id: 16 digits for the series, 8 for a sequence number, and a
- * tag. It is put into the list of superseded writes, which all peers store and forward. A write has
- * arrived if a record lists its series with the same or a higher sequence number. A series ends
- * when it is sent, and the device's next edit begins a new one. So by the time that any other
- * writer can see the marker and list it, no further number of that series will be used.
+ * Ada is offline, and sets a key to 1, 2 and 3. Each edit replaces the one before in her outbox, so
+ * only 3 is sent. Such edits of one key, in one run of a device, are a *series*. Now say that her
+ * device's folder was backed up while 2 was unsent. When that backup is restored, it sends 2, whose
+ * request id the owners have never seen. They must not store it beside 3.
+ *
+ * The request ids of all edits are too many to remember. So the edits of a series are numbered, and
+ * the one that is sent carries its number as a high-water mark, the series *marker*. An edit counts
+ * as arrived if the key's record lists its series with the same or a higher number.
+ *
+ * The marker is encoded as a request id: 16 digits for the series, 8 for the sequence number, and a
+ * tag. It is put into the list of superseded writes, which all peers store and forward. Another
+ * writer who lists the marker cannot hide a later edit of Ada's by that. A series ends when it is
+ * sent, before anybody else can see it, and her next edit begins a new series.
  */
 import { toHex, wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -30,9 +34,10 @@ export function seriesOf(request: RequestId): RequestId {
 }
 
 /**
- * The marker of the edit that follows after `laterMs`, or `undefined` if the sequence numbers are
- * used up. They count time rather than edits, so a machine that resumes from a memory snapshot does
- * not reuse the numbers that it had used after that snapshot.
+ * Returns the marker of the next edit, which is made `laterMs` after the edit with `marker`, or
+ * `undefined` if the sequence numbers are used up. The numbers count milliseconds, and not edits. A
+ * virtual machine that resumes from a memory snapshot would otherwise repeat numbers that it had
+ * used after that snapshot, and its new edits would count as arrived.
  */
 export function nextInSeries(marker: RequestId, laterMs: number): RequestId | undefined {
   const sequence = Number.parseInt(marker.slice(16, 24), 16) + Math.max(laterMs, 1)

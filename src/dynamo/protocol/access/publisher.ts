@@ -40,6 +40,8 @@ export class Publisher<
     const signature = membership.signer.sign(this.list.kind.signedBytes(payload))
     const ticket = membership.record?.ticket ?? new Uint8Array()
     this.list.take([{ ...payload, issuer: self, signature, ticket }], () => {
+      // A server that is the only member has nobody to pass the statement back. So it confirms the
+      // statement itself, if its disk has it (`isKept`).
       const isLoneServer =
         membership.view.present.length === 1 && membership.record?.durable === true
       if (isLoneServer) this.io.at(0, () => waiter.end(this.list.isKept(payload.peer)))
@@ -48,7 +50,8 @@ export class Publisher<
 
   #onReceived(statements: readonly Payload[]): void {
     for (const waiter of this.#waiting) {
-      // A later statement about the same peer confirms the waiter's too.
+      // The list keeps one statement about each peer: the one that a full list would evict last. So
+      // the waiter is confirmed by its own statement, and also by any that would replace it.
       const confirms = (statement: Payload): boolean =>
         statement.peer === waiter.payload.peer &&
         !this.list.kind.isForgottenBefore(statement, waiter.payload)

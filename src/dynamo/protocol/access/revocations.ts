@@ -93,7 +93,8 @@ export class Revocations extends Machine<SignedListDependencies> {
    */
   #tellClients(fresh: readonly Revocation[]): void {
     const { gate, membership } = this.dependencies
-    // The issuer may not have known that the peer had become a member.
+    // `wasMember` is what the revocation's issuer knew. The peer may have become a member without
+    // the issuer's knowledge, so this peer's own view is asked too.
     const ofMembers = fresh.filter(
       ({ peer, wasMember }) => wasMember || membership.view.get(peer) !== undefined
     )

@@ -78,13 +78,14 @@ export class ListLog {
    */
   tally: ListTally | undefined
   /**
-   * How many rows may be added until the log is truncated. Without a saved tally the length of a
-   * stored log is unknown, so the first change of a run truncates it.
+   * How many rows may be added until the log is truncated. It is saved for the next run together
+   * with the tally. Without a saved tally the length of a stored log is unknown, so this starts at
+   * 0, and the first change of a run truncates the log.
    */
   rowsUntilTruncation = 0
   /**
-   * Set while this owner is known to lag behind the owner `behind`, which has passed through this
-   * owner's state `sum`, and has had more changes since.
+   * Set while this owner is known to lag behind another owner, whose id is in `behind`. That owner
+   * once had the state that this one has (`sum`), and has had more changes since.
    */
   lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
   /** Measures the pace of the list's writes, for `countAwaited`. */
@@ -104,6 +105,7 @@ export interface ListLogsDependencies {
   readonly time: ClusterTime
   readonly replica: Pick<Replica, 'beforeOpenWrites'>
   readonly index: { readonly hashes: Pick<PartitionHashes, 'trailerChanged'> }
+  /** Pushes the changes of a list to the readers that are watching it right now. */
   readonly livePages: {
     changed(log: ListLog, key: Uint8Array, record: StoredRecord): void
     interrupt(log: ListLog): void
@@ -117,8 +119,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   /** The logs by the name of their list, the least recently followed first. */
   readonly #logs = new Map<string, ListLog>()
   /**
-   * The last run's tallies by the name of their list, until the heads are read. A write before that
-   * outdates its list's tally.
+   * The tallies that the last run has saved, by the name of their list. They wait here until the
+   * logs' heads are loaded. If a list is written meanwhile, its tally is outdated, and is dropped.
    */
   readonly #savedTallies: Map<string, SavedTally>
   /** The span of cluster time in which logging is known to have had no break. */
@@ -402,7 +404,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * Keeps as many rows as the list has items: to go back further would be no cheaper than a reset.
+   * Deletes the oldest log rows, and keeps about as many as the list has items. For a reader that
+   * has missed more changes than that, getting the whole list again is no more expensive.
    */
   *#truncate(log: ListLog): Task {
     const rowsKept = Math.max(log.head.items, logRowsMin)
@@ -439,8 +442,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * The head is deleted last, so that a later run finishes what this one could not. A list that is
-   * followed again keeps the remaining rows.
+   * Deletes the rows of a dropped log. The head is deleted last: if this run ends halfway, the next
+   * run still finds the log by its head, and can finish. If a reader follows the list again
+   * meanwhile, the deleting stops, and the new log keeps the remaining rows.
    */
   *#erase({ prefix, name }: ListLog): Task {
     for (let isDone = false; !isDone;) {

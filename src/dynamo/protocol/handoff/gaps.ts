@@ -72,7 +72,7 @@ export class Gaps extends Machine<GapsDependencies> {
   readonly #timer = new Timer(this.io, () => this.#query())
   /** True once this peer has sent off all partitions that it lost, until the next ring change. */
   #hasSentLostPartitions = false
-  /** At a durable peer: the partitions whose gaps are from its restart. */
+  /** At a durable peer: the partitions whose gaps `doubtAll` has opened after a restart. */
   readonly #restartGaps = new Set<number>()
   #changedAtMs = Number.NEGATIVE_INFINITY
 
@@ -103,14 +103,17 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   /**
-   * True while the peer is a source. It must not leave yet, or this peer could never learn that it
-   * has everything.
+   * True while `peer` is a source of some gap. It must not leave the cluster yet, because without
+   * its `transfer-done` this peer could never learn that it has everything.
    */
   lacks(peer: PeerId): boolean {
     return this.#ownedGaps().some(partition => this.#sourcesByPartition.get(partition)?.has(peer))
   }
 
-  /** True when no owned partition has a gap. A restart may forget the gaps of other partitions. */
+  /**
+   * True when no owned partition has a gap. Gaps in partitions that this peer no longer owns do not
+   * count, so a restart may forget them.
+   */
   get isEmpty(): boolean {
     return this.#ownedGaps().length === 0
   }
@@ -128,7 +131,7 @@ export class Gaps extends Machine<GapsDependencies> {
   /**
    * Opens a gap in every owned partition. Gaps are not stored, so that is needed after a restart in
    * the middle of a rebalancing. It is also needed after a *rollback*, when this peer's storage
-   * turns out to be an older copy. A new peer knows no other owner, and gets none.
+   * turns out to be an older copy. A new peer knows no other owner yet, so it gets no gap.
    */
   doubtAll(reason: 'restart' | 'rollback'): void {
     const { routing } = this.dependencies
@@ -271,6 +274,7 @@ export class Gaps extends Machine<GapsDependencies> {
     const { routing } = this.dependencies
     this.#skipClosedTabs()
     if (this.#sourcesByPartition.size > 0)
+      // The queries back off: the pause grows with the time since the ring change.
       this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
     // A joining peer queries all members anyway.
     if (routing.isJoining(routing.self)) return

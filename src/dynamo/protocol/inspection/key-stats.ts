@@ -42,7 +42,9 @@ export function leaders(all: readonly KeyStats[], limit: number = topKeysMax): r
 }
 
 /**
- * Leaves out each list whose requests are all for one item, because that item's entry says more.
+ * Requests are counted both for an item's key and for its list as a whole. This leaves out a list
+ * whose reads and writes equal those of one of its items. If all requests to `tasks` are for
+ * `['tasks', '7']`, a line for the list would only repeat that item's line.
  */
 export function withoutRepeatedLists(all: readonly KeyStats[]): readonly KeyStats[] {
   const ofItems = new Set<string>()

@@ -117,7 +117,10 @@ function versionOf({
   return { peerId, incarnation, sequence }
 }
 
-/** False for a known or older record, which is not worth a signature check. */
+/**
+ * False for a known or older record, which is not worth a signature check. A record with the known
+ * version but another issuer or signature is a different record, so it gives true.
+ */
 export function mayBeNewer(record: MemberRecord, known: MemberRecord | undefined): boolean {
   const compared = compareVersions(record, known)
   return (

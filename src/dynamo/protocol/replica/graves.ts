@@ -117,10 +117,12 @@ export class Graves extends Machine<GravesDependencies> {
   }
 
   /**
-   * Takes graves from other peers. They apply to arriving writes at once. They are stored only
-   * after `dropBuried` has removed the local copies that they cover. A stored grave is never
-   * fetched again, so in the other order a crash in between would leave those copies here for good.
-   * False if the storage failed.
+   * Takes graves from other peers, and returns false if the storage failed. From the start of this
+   * task, `of` includes them, so an arriving write that they cover is dropped.
+   *
+   * `dropBuried` is the caller's task that removes this peer's own copies of the deleted writes.
+   * The graves are stored only after it. This peer never fetches a grave that it has stored. So if
+   * it stored them first and then crashed, nothing would remove those copies any more.
    */
   *receive(graves: readonly Grave[], dropBuried: Task<boolean>): Task<boolean> {
     const byPlace = new Map<string, readonly Grave[]>()
@@ -137,7 +139,10 @@ export class Graves extends Machine<GravesDependencies> {
     return this.#mutex.run(this.#add(graves))
   }
 
-  /** Drops the graves of a partition, if they still have this hash. */
+  /**
+   * Deletes the graves of a partition, but only if their entry in `hashes` still equals `sum`. So a
+   * grave that has been added since the caller looked at that hash is not lost.
+   */
   drop(partition: number, sum: number): Task {
     return this.#mutex.run(this.#drop(partition, sum))
   }
@@ -237,8 +242,9 @@ export class Graves extends Machine<GravesDependencies> {
   }
 
   /**
-   * Frees a quarter of `bytesMax`, so that the two walks over all graves are rare. After a failure
-   * the next grave tries again.
+   * Deletes the oldest graves, until the rest take three quarters of `bytesMax`. That takes two
+   * walks over all graves, and freeing so much at once keeps those rare. If the storage fails, this
+   * runs again when the next grave is added.
    */
   *#forgetOldest(): Task {
     if (this.#bytes <= this.bytesMax) return
@@ -318,7 +324,10 @@ function filterKeyOf(place: Position): number {
   )
 }
 
-/** Keeps the newest graves up to `bytesMax`. Returns the time of the next older ones, or -1. */
+/**
+ * Finds the cutoff at which the newest graves fit into `bytesMax`. Graves that were reaped at the
+ * returned time or earlier must go. Returns -1 if all fit.
+ */
 function latestTimeToForget(bytesByTime: ReadonlyMap<number, number>, bytesMax: number): number {
   let bytes = 0
   for (const [atMs, more] of [...bytesByTime].sort(([one], [other]) => other - one)) {

@@ -42,7 +42,9 @@ export class Affinity {
    * preference. `isConcurrent` is true if this peer has other puts under way.
    */
   preferred(nowMs: number, key: Uint8Array, isConcurrent: boolean): PeerId | undefined {
-    // A put that follows another so closely can still share the batch of its deferred copy.
+    // A put is in a stream if other puts are under way, or if the last was acknowledged a moment
+    // ago. In that case the last put's coordinator may still be holding back its message to a slow
+    // owner, and can send this write in the same batch.
     const isInStream = isConcurrent || nowMs - this.#acknowledgedAtMs < lingerMsMax
     const pins = [this.#keys.get(toMapKey(key)), isInStream ? this.#pin : undefined]
     return pins.find(pin => pin !== undefined && nowMs < pin.untilMs)?.peer
@@ -55,8 +57,8 @@ export class Affinity {
   acknowledged(nowMs: number, key: Uint8Array, by: PeerId, sentAtMs: number): void {
     this.forwarded(nowMs, key, by)
     this.#acknowledgedAtMs = nowMs
-    // A put that was sent while the previous coordinator was preferred had a head start, so its
-    // reply does not count.
+    // The first reply to a put that was sent after the old pin expired sets the new pin. Puts from
+    // before went to the old coordinator, which would win every time if their replies counted.
     if (this.#pin === undefined || sentAtMs >= this.#pin.untilMs)
       this.#pin = { peer: by, untilMs: nowMs + affinityMs }
   }

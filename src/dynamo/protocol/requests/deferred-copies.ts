@@ -33,7 +33,10 @@ const lingerInReplyTimes = 4
 const lingeringBytesMax = 4096
 /** With more open puts than this, none is deferred: they share messages and commits anyway. */
 const lingeringPutsMax = 64
-/** With less time left, a put could not wait for a batch if the needed owner hangs. */
+/**
+ * A put with less time than this left is not deferred. If the fast owner hangs, the put needs the
+ * acknowledgement of a deferred copy, which might then come too late.
+ */
 const lingeringTimeoutMsMin = 10 * lingerMsMax
 
 interface Batch {
@@ -73,8 +76,8 @@ export class DeferredCopies extends Machine<{
     // While the ring changes, a write needs a quorum in both the old and the new ring, which may
     // take more than W owners.
     if (serving !== next) return none
-    // If the key is in a list that somebody follows, the follower may be served by any owner, so no
-    // owner should get the write late.
+    // Somebody may be watching the key's list, and waiting to see this write. Any owner may be
+    // serving that watch, so no owner should get the write late.
     if (logs.countAwaited(put.key)) return none
     // One other peer always gets the write at once.
     const needed = Math.max(put.w - 1, 1)

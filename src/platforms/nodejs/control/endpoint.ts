@@ -62,7 +62,10 @@ async function removeStale(folder: string): Promise<void> {
   await rm(join(folder, SOCKET), { force: true })
 }
 
-/** True for a folder that {@link claimEndpoint} may have made, whatever the pointer file says. */
+/**
+ * True for a folder that {@link claimEndpoint} may have made. `removeStale` deletes the folder that
+ * the pointer file names, so a damaged or forged pointer must not lead it to any other.
+ */
 function isTemporaryFolder(folder: string): boolean {
   return (
     dirname(resolve(folder)) === resolve(tmpdir()) &&

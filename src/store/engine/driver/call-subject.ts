@@ -10,20 +10,25 @@ import type { QueuedCall } from './call-queue.ts'
 export interface CallSubject {
   readonly kind: QueuedCall['kind']
   /**
-   * Gives the request id of a put that has begun. An error names it, so that a retry counts once.
+   * Gives the request id of a put that has begun. If the put fails, its error carries this id. The
+   * app can then retry with the same id, and the write is not applied twice.
    */
   readonly request?: () => RequestId
-  /** The key of a write that must not overtake a refused write of that key (`paused-writes.ts`). */
+  /**
+   * The key of a write, if it must stay in order with earlier writes of that key which wait for a
+   * retry after an overload (`paused-writes.ts`).
+   */
   readonly key?: Uint8Array
   readonly signal: AbortSignal | undefined
   /** Bytes of a write's key and value. */
   readonly bytes: number
   readonly timeoutMs: number
   /**
-   * True if the call's wait in the queue times out only while the queue stands still (`calls.ts`).
+   * True if the call's timeout starts again whenever the queue serves another call. Such a call can
+   * wait in a long queue, and times out there only if the queue stands still (`call-queue.ts`).
    */
   readonly hasIdleTimeout?: boolean
-  /** True for a call that waits an overload out (`overload-retries.ts`). */
+  /** True if the call is retried when an overload refuses it (`overload-retries.ts`). */
   readonly retryOnOverload?: boolean
 }
 

@@ -9,12 +9,16 @@ import { iceServersIn, iceServersRule, type IceServersOption } from '../input/ic
 import { atMost } from '../../support/wait.ts'
 
 /**
- * How long an answer is used, and how long a connection waits for the next. A dial by WebRTC has
- * only four seconds in all.
+ * `fresh` is how long the function's result is reused. `wait` is how long a new connection waits
+ * for the function, before it goes on with the previous result. That wait is short, because a dial
+ * by WebRTC has only four seconds in all.
  */
 const iceMs = { fresh: 60_000, wait: 2000 } as const
 
-/** The result never rejects. While the function fails, its last answer is used. */
+/**
+ * Returns a function that gives the current servers, and never rejects. While the app's function
+ * fails, the last servers that it gave are used.
+ */
 export function freshIceServers(
   option: IceServersOption,
   clock: Clock,
@@ -27,7 +31,7 @@ export function freshIceServers(
     const given = await Promise.resolve()
       .then(option)
       .then(iceServersIn)
-      // The error may quote credentials.
+      // The error is dropped and not logged, because it may quote credentials.
       .catch(() => undefined)
     if (given === undefined)
       logger.warn('the function iceServers has failed', { expected: iceServersRule })

@@ -6,7 +6,10 @@ import { iceServersMax } from '../../../dynamo/core/limits.ts'
 import type { IceServer } from '../../../dynamo/ports/network.ts'
 import type { OptionReader } from '../../support/option-reader.ts'
 
-/** A function is checked each time that it is called. */
+/**
+ * A list of servers, or the app's function that returns one. What such a function returns cannot be
+ * checked at the start, so it is checked after each call.
+ */
 export type IceServersOption = readonly IceServer[] | (() => unknown)
 
 /** Problems are reported without quoting the option, which holds credentials. */

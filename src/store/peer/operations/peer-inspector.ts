@@ -76,7 +76,9 @@ export function inspectPeer(peer: Peer, { saved }: InspectOptions = {}): PeerIns
           isOwner: owners.includes(peerId),
           hasAnswered: reply !== undefined,
           record: reply?.record,
-          // A hint stands for a copy, and a report may be older than the reply.
+          // The hints come from the member's last report in the presence room, which may be
+          // outdated. A member that no longer has a copy has handed it off, so its hints are not
+          // shown.
           hintsFor: reply?.record === undefined ? [] : room.hintsOf(peerId, key, owners)
         }
       })

@@ -23,7 +23,10 @@ export class HeadStart {
   readonly #clock: Clock
   readonly #ended: Promise<void>
   #reads = 0
-  /** Resolves when no read has run for `pauseMs`. It is `undefined` during such a pause. */
+  /**
+   * Resolves when no read has run for `pauseMs`. It is `undefined` before the first read, and from
+   * the moment when it resolves until the next read.
+   */
   #pause: PromiseWithResolvers<void> | undefined
   #cancelPause: (() => void) | undefined
 
@@ -46,7 +49,10 @@ export class HeadStart {
     return result
   }
 
-  /** Resolves when the engine may take its next step. */
+  /**
+   * Resolves when the reads have paused, or the head start has ended. `tab.ts` awaits this between
+   * the stages of the engine's start.
+   */
   wait(): Promise<void> {
     return this.atMost(this.#pause?.promise)
   }

@@ -12,7 +12,9 @@ import type { Dot } from '../dot.ts'
 import { vectorOf } from '../version-vector.ts'
 
 const REPEATED_DOTS = [1, 2] as const
-/** The stamp of a key's first write. */
+/**
+ * Today's vector clocks have a Lamport *stamp* for each actor. A key's first write has this one.
+ */
 const STAMP = 1
 export const COLON = 0x3a
 
@@ -45,7 +47,7 @@ export function plainKeyOf(entryKey: Uint8Array): Uint8Array | undefined {
 
 /**
  * True for the context of an entry that a migration has copied from its plain key, and that nobody
- * has written since.
+ * has written since. Such a context has only stamps of 0, whereas every write gets at least 1.
  */
 export function isCopiedEntry(context: CausalContext): boolean {
   return context.vector.size > 0 && highestStamp(context) === 0
