@@ -33,7 +33,7 @@ interface Followed {
 
 export interface Source extends Followed {
   readonly kind: 'source'
-  /** The source's scope, followed by its subscope if it is one. */
+  /** The source's scope, followed by its subscopes, as in `['firm', '2027-03']`. */
   readonly path: SourcePath
   /** What the ids of this source's rows begin with. */
   readonly prefix: string

@@ -1,8 +1,11 @@
 /**
- * Calls the app's function for a background job or a hook (a trigger that runs after a write). It
- * gets what an action gets: durable steps that a retry does not repeat (`../actions/steps.ts`), and
- * a timeout. A call that keeps failing is listed as *stuck*, so that an operator can retry or
- * abandon it. An *item* is the call's key in the queue, and a *strand* is its FIFO partition.
+ * Calls the app's function for a background job or a hook (a trigger that runs after a write). Like
+ * an action, the function gets a timeout, and durable *steps*: effects such as sending a mail,
+ * whose results are stored so that a retry does not repeat them (`../actions/steps.ts`). A call
+ * that keeps failing is listed as *stuck*, so that an operator can retry or abandon it.
+ *
+ * Calls wait in a queue, where each has a key, its *item*. The queue is divided into *strands*. The
+ * calls of one strand run one after the other, so a call that fails holds up those behind it.
  */
 import { actionStepMsMax, stuckJobsMax } from '../../dynamo/core/limits.ts'
 import { jobSenderPrefix } from '../keys/action-keys.ts'

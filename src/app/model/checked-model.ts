@@ -36,7 +36,11 @@ export interface EarlierField {
   readonly collection: string
   /** The stored names from the entry down to the field. The empty text stands for any map key. */
   readonly path: readonly string[]
-  /** The roles that could not set it in a new entry, and not edit it. Outside teams the role is empty. */
+  /**
+   * `noAdd` has the roles that were not allowed to set the field in a new entry, and `noEdit` those
+   * that were not allowed to edit it. A private or public collection has no roles, so the empty
+   * text stands for its users.
+   */
   readonly noAdd?: readonly string[]
   readonly noEdit?: readonly string[]
   /** The stored form of the field's default, which a new entry has if nobody sets the field. */
@@ -84,14 +88,17 @@ export interface OpenModel {
 }
 
 /**
- * The model's functions are methods, so that the bundle of an app without a model has none of their
- * code.
+ * A validated model. Its functions are methods of this object, and are not imported by their
+ * callers. So the bundle of an app without a model has none of their code.
  */
 export interface CheckedModel {
   readonly collections: ReadonlyMap<string, CheckedCollection>
   readonly revision: number
   open(peer: Peer): OpenModel
-  /** The collections that a writer without keys and without limits can open, as a command does. */
+  /**
+   * The options of the collections that can be opened without encryption keys. They are for a
+   * writer to whom no role's limits apply, such as the command line.
+   */
   plainOptions(): ReadonlyMap<string, CollectionOptions<unknown>>
   /** Whether the limits of a role allow this. The role's grants are checked elsewhere. */
   allows(collection: string, user: string, role: string | undefined, question: Question): boolean

@@ -37,7 +37,10 @@ export interface RenderedEntriesOptions
   readonly limit?: number | undefined
 }
 
-/** The limits of one read. A page hydrates all its rendered rows in one task. */
+/**
+ * The limits of one read. The browser hydrates all rendered rows at once, and does nothing else
+ * meanwhile, so they must be few.
+ */
 const rowsMax = { entries: 1000, bytes: 1_000_000 } as const
 const waitMs = 1000
 
@@ -119,8 +122,9 @@ function begin(
 }
 
 /**
- * Rejects a result from the back end's cache. A device would take that old copy for newer than its
- * own, and hide the entries that it lacks.
+ * Passes a result on only if the owners have given it, and rejects one from the back end's cache.
+ * The rendered rows are dated with the time of this read. So a device would take an old cached copy
+ * for newer than its own data, and hide the entries that the cached copy lacks.
  */
 async function fromOwners<Result extends { readonly from: Source }>(
   reading: Promise<Result>

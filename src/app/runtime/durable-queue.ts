@@ -71,7 +71,8 @@ export function processQueue<Row>(
   const unsubscribe = list.live().subscribe(({ entries }) => {
     const before = rows
     rows = new Map(entries.map(({ id, value }) => [id, value]))
-    // Each entry is the only item of its strand, so its id names both.
+    // `strands` takes the name of a strand and of an item in it. Each entry is the only item of its
+    // strand, so its id is passed as both.
     for (const id of strands.all.keys()) if (!rows.has(id)) strands.remove(id, id)
     for (const [id, row] of rows) {
       strands.add(id, id)

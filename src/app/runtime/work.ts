@@ -13,7 +13,7 @@ export interface DocumentProblem extends Problem {
 /** The states in the order of precedence, which is the same as for a peer's own writes. */
 const states: readonly SyncState[] = ['saving', 'refused', 'waiting for the network', 'saved here']
 
-/** The one state of several kinds of work. */
+/** Combines several states into the one that comes first in `states`. */
 export function stateOfAll(all: readonly SyncState[]): SyncState {
   return states.find(state => all.includes(state)) ?? 'on the server'
 }

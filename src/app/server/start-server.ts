@@ -17,8 +17,9 @@ export interface Host extends ServicesHost {
 }
 
 /**
- * For each folder, its server once the last call has ended. The map is global, because bundles may
- * have several copies of this file.
+ * For each folder, a promise of its server, which resolves when the latest call of `startServer`
+ * for that folder has ended. The map is global, because bundles may have several copies of this
+ * file.
  */
 type Servers = Map<string, Promise<RunningServer | undefined>>
 const serversKey = Symbol.for('dynamesh.servers')

@@ -12,8 +12,9 @@ export function backoffMs(failures: number, { firstMs, longestMs }: Backoff): nu
 }
 
 /**
- * Between half and all of `backoffMs`, so that two callers who have failed together do not retry
- * together. It draws exactly one byte, and saved simulation seeds depend on that.
+ * A random delay between half and all of `backoffMs`, so that two callers who have failed together
+ * do not retry together. It must take exactly one random byte. Otherwise all later random numbers
+ * of a simulation would shift, and saved seeds would no longer replay the same run.
  */
 export function jitteredBackoffMs(
   random: { randomBytes(count: number): Uint8Array },

@@ -6,8 +6,9 @@
  *
  * The limiter has hysteresis: once the bucket is full, it refuses everything until a second's worth
  * is free again. At 100 requests a second, Ada is stopped at a level of 200, and may go on at 100.
- * The reason is that a read takes several messages, so letting single messages through would waste
- * them.
+ * The reason is that one read takes several messages. If the bucket let a single message through
+ * whenever it had room for one, the read's other messages would be refused, and it would fail
+ * anyway.
  */
 export class LeakyBucket {
   #level = 0

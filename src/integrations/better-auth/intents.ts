@@ -12,7 +12,10 @@ import { itemsOf, listOf, type Key, type Store } from './store.ts'
 export interface Intent {
   readonly table: string
   readonly id: string
-  /** The index entries that the row may not need. */
+  /**
+   * The index entries that may be stale after the change, such as that of a user's old email
+   * address. The clean-up deletes those that the row does not need.
+   */
   readonly entries: readonly Key[]
   /**
    * Only for a removal: the row's values that foreign keys refer to, such as a user's id. Once the

@@ -251,7 +251,7 @@ function useRead<Value, State extends Read>(
   const name = JSON.stringify([collection?.list, part])
   // `lastShown` outlasts a change of the limit, so that the rows stay on the screen while more are
   // loaded. It also keeps the first collection object. The app may make a new one in each render,
-  // but a collection caches what it has decoded.
+  // but each object has its own cache of decoded entries, which a switch would lose.
   const lastShown = useMemo(
     (): LastShown<Value, State> => ({
       rendered: renderedForQuery(initial, collection, part) as Rendered<Value> | undefined

@@ -17,9 +17,12 @@ type Shown = LiveEntries<unknown>
 export class FollowedList {
   readonly #scope: string | undefined
   readonly #shape: RowShape
-  /** The ids of the entries that have been handed to TanStack DB. */
+  /**
+   * The ids of the entries that have been processed. TanStack DB has a row for each of them, except
+   * for those in `#shapeErrors`.
+   */
   readonly #ids = new Set<string>()
-  /** Those of them that cannot be rows, and why. */
+  /** Those entries of `#ids` whose values do not fit the shape of a row, and why. */
   readonly #shapeErrors = new Map<string, StoreError>()
   #delivered: Shown = unknownEntries
   #latest: Shown = unknownEntries
@@ -63,8 +66,9 @@ export class FollowedList {
   }
 
   /**
-   * Returns the next change, or `undefined` if there is none. States that came while an earlier one
-   * was handed out are skipped, so nothing queues up.
+   * Returns the next change, or `undefined` if there is none. If the list changes several times
+   * while the caller is still pulling the changes of one diff, the next diff goes straight to the
+   * latest state. So states never queue up.
    */
   nextChange(): RowChange | undefined {
     while (this.#changes !== undefined || this.#delivered !== this.#latest) {

@@ -23,7 +23,8 @@ export interface Editions {
    */
   readonly counted: readonly number[] | 'all'
   /**
-   * The records of 0.2.0 have no edition. Those up to this hybrid time are of a deleted document.
+   * Records that release 0.2.0 wrote have no edition, so they are told apart by their time. Those
+   * up to this hybrid time belong to a deleted document.
    */
   readonly deletedUntil: number
 }

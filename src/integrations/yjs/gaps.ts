@@ -8,7 +8,11 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { updatesOf, type LogRecord } from './log-items.ts'
 import type { Span } from './updates.ts'
 
-/** For each client of Yjs, the clock up to which these spans have all of its edits. */
+/**
+ * In Yjs, each writer is a *client*, which numbers its edits by a counter, its *clock*. A *span* is
+ * a range of one client's numbers. This returns, for each client, the clock up to which the spans
+ * cover its edits without a gap. The spans 0 to 5 and 8 to 9 give 5.
+ */
 export function clocksOf(spans: readonly Span[]): ReadonlyMap<number, number> {
   const clocks = new Map<number, number>()
   for (const { client, from, to } of spans.toSorted((a, b) => a.from - b.from)) {
@@ -19,8 +23,10 @@ export function clocksOf(spans: readonly Span[]): ReadonlyMap<number, number> {
 }
 
 /**
- * The error for those of the `own` records that build on something which `updates` lack, or
- * `undefined` if there are none.
+ * Returns an error that lists the stranded edits among this device's `own` records, or `undefined`
+ * if there are none. To find them, it applies all `updates` to a scratch document. Yjs holds back
+ * an edit whose predecessors are missing, so that edit lies beyond the document's clock for its
+ * client.
  */
 export function strandedError(
   own: readonly LogRecord[],

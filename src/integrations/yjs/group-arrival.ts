@@ -12,14 +12,14 @@ import type { Reader } from './reader.ts'
 
 const retryMs = 250
 
-/** Also resolves when the sync ends. */
+/** Resolves when the group's data has reached the `Doc`, or when the document's sync ends. */
 export async function groupArrival(dependencies: DocDependencies, reader: Reader): Promise<void> {
   const { peer, environment, signal } = dependencies
   const group = peer.group({ progress: true })
-  // Two more things are awaited beside a complete first sync. Nobody may still be sending
-  // (`isReceiving`), because the first member to finish may be an empty newcomer. And the group's
-  // mailbox at the relay must have been checked: a returning member has completed her first sync
-  // long ago, but today's text may be only there.
+  // A device's *first sync* is complete once it has all that one other member has. That is not
+  // enough, for two reasons. That member may be an empty newcomer, so nobody else may still be
+  // sending (`isReceiving`). And a returning member has completed her first sync long ago, while
+  // today's text may be only in the group's mailbox at the relay, so that must have been checked.
   await until(
     group,
     ({ isKnown, isReceiving, mailbox, firstSync = 'complete' }) =>
@@ -32,8 +32,9 @@ export async function groupArrival(dependencies: DocDependencies, reader: Reader
 }
 
 /**
- * True if the reader has applied all that is on the disk. Its watches follow the disk by a moment,
- * so they are compared with a fresh read.
+ * True if `reader`, which applies the stored updates to the `Doc`, has applied all that is on the
+ * disk. The reader learns of them by watches, which lag a little behind the disk. So what it has is
+ * compared with a fresh read of the document's key and of its `log`, the list of its updates.
  */
 async function hasApplied(
   { peer, key, log, signal }: DocDependencies,

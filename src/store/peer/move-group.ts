@@ -49,7 +49,8 @@ export async function mergeStorage(
   const frozen = { ...from, [startsFrozen]: true }
   const old = await createPeer(frozen)
   try {
-    // A viewer has no edits, and gets the members' data from the new mailbox.
+    // A viewer's storage is not copied. She has no edits of her own, and gets the members' data
+    // again from the new link's mailbox.
     if (!PublicPeer.internalsOf(old).engineLink.options.isReadOnly) {
       if (targetEngine.options.isReadOnly) throw readOnlyError()
       await freezeAndMerge(old, to)
@@ -110,9 +111,10 @@ async function* renamed(
   const writer = new BackupWriter()
   let hasHead = false
   for await (const { head, entries, graves } of readBackup(backup)) {
-    // An import takes a backup for stale by its cluster time, because an old backup could bring
-    // deleted values back. The highest cluster time turns that check off. That is safe, because in
-    // a group the graves prevent the return of deleted values, however old the backup is.
+    // An import judges by a backup's cluster time whether it is too old, because an old backup
+    // could bring deleted values back. The highest cluster time turns that check off. That is safe,
+    // because in a group the graves prevent the return of deleted values, however old the backup
+    // is.
     if (!hasHead) yield writer.head({ ...head, cluster, clusterMs: Number.MAX_SAFE_INTEGER })
     hasHead = true
     if (entries.length + graves.length > 0) yield writer.block(entries, { graves })

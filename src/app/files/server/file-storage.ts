@@ -73,7 +73,11 @@ export interface Appending {
 
 /** An upload that S3 takes in several requests. */
 export interface Multipart {
-  /** Some parts that are missing, and the bytes of the others. With none left, stores the file. */
+  /**
+   * Returns signed URLs for the next parts that S3 lacks, and as `offset` the number of bytes that
+   * it has. If it lacks none, this completes the upload. `'not allowed'` means that the S3 key may
+   * not use multipart uploads.
+   */
   readonly signParts: (
     file: AnnouncedFile
   ) => Promise<{ readonly parts: readonly SignedPart[]; readonly offset: number } | 'not allowed'>

@@ -16,8 +16,8 @@ interface Upload {
 }
 
 /**
- * The most parts whose URLs are signed at a time. A device on a link of 1 Mbit/s sends that many
- * before the URLs expire.
+ * The most parts whose URLs are signed at a time. It is low enough that a device with 1 Mbit/s can
+ * send them all before the URLs expire.
  */
 const partsSignedMax = 16
 

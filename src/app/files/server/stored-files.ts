@@ -235,14 +235,15 @@ export class StoredFiles {
       reader.problem('ERR_OPTIONS', 'with subgroups, the group must not end in a colon or a slash')
     const selection = selectionOf(group, reader, '')
     const deleted = { files: 0, bytes: 0 }
-    // Such a storage cannot list its files, so the result counts none.
+    // A storage without `extended` cannot list its files, so the result counts none.
     if (this.storage.extended === undefined && !selection.hasSubgroups) {
       await this.storage.deleteGroup(selection.group).finally(() => this.usage.reset())
       return deleted
     }
     for await (const upload of this.extended.unfinished())
       if (isSelected(selection, groupOf(upload.path))) await this.delete(upload)
-    // The workers share one iterator, which the first failure ends.
+    // `deletesAtOnce` copies of `work` take files from this one iterator. A failure in one of them
+    // closes the iterator, which stops the others too.
     const files = wraps(this.storage, 'deleteGroup')
       ? this.#deletedByWrapper(selection)
       : this.extended.list(selection)

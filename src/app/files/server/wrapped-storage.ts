@@ -1,12 +1,21 @@
 /**
- * Detects an app's decorators around a storage. An app may wrap the plain calls of a storage, say
- * so that `upload.write` lets a scanner see each file. A spread, a prototype or a proxy brings
- * `extended` along, whose calls would bypass the wrapper. So the handler takes those fast paths
- * only while the storage has its original calls.
+ * Detects whether an app has wrapped the calls of a file storage in functions of its own.
+ *
+ * A storage has a few plain calls, such as `read` and `upload.write`, and further ones in
+ * `extended`, for example to copy a file or to resume an upload. Say that an app wraps
+ * `upload.write`, so that a virus scanner sees each file, and builds its storage as `{ ...original,
+ * upload }`. That storage still has the original `extended`, and a file that went through those
+ * calls would bypass the scanner.
+ *
+ * So the original plain calls are registered here. Before the server uses a call of `extended`, it
+ * asks whether the matching plain call is still the original.
  */
 import type { FileStorage } from './file-storage.ts'
 
-/** Next.js loads the package several times, so the storage may be of another copy than the handler. */
+/**
+ * The set of original calls is global. Next.js loads the package several times, so one copy of this
+ * file may register a storage, and another may be asked about it.
+ */
 const plainCallsKey = Symbol.for('dynamesh.plain-storage-calls')
 const plainCalls = ((globalThis as { [plainCallsKey]?: WeakSet<object> })[plainCallsKey] ??=
   new WeakSet())

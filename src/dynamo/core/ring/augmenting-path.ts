@@ -1,12 +1,15 @@
 /**
- * When no peer with spare capacity suits a partition, finds it an owner by moving other partitions
- * (augmenting paths, as in bipartite matching).
+ * A step in assigning the ring's partitions to peers. Each peer has a *capacity*, the number of
+ * partitions that it may own. A peer *suits* a partition if it does not own it yet, and the rules
+ * allow it, such as that on how many owners may share a zone. When no peer with spare capacity
+ * suits a partition, this file finds it an owner by moving other partitions (augmenting paths, as
+ * in bipartite matching).
  *
- * In tiny rings, or with few zones, every peer that partition 7 could still use may be full. Say
- * that Ada is such a peer, and that Ben has spare capacity but does not suit partition 7. Then Ada
- * hands one of her partitions to Ben, and takes the *starved* partition 7 instead. A *chain* may
- * have several such steps. The search is breadth first in a fixed order, so the shortest chain is
- * found and every peer finds the same chain.
+ * In tiny rings, or with few zones, every peer that suits partition 7 may be full. Say that Ada is
+ * such a peer, and that Ben has spare capacity but does not suit partition 7. Then Ada hands one of
+ * her partitions to Ben, and takes the *starved* partition 7 instead. A *chain* may have several
+ * such steps. The search is breadth first in a fixed order, so the shortest chain is found and
+ * every peer finds the same chain.
  *
  * A partition's *walk* is the order in which it prefers the peers (`preference-list.ts`).
  */
@@ -112,8 +115,9 @@ class Search {
   }
 
   /**
-   * Whether the partition may have `taker` in place of `giver`. Except as a last resort, its owners
-   * stay spread over as many zones.
+   * Whether the partition may have `taker` in place of `giver`. The swap must not leave it with too
+   * few durable owners. Except as a last resort, its owners must also stay spread over as many
+   * zones as before.
    */
   #canTakeOver(partition: number, giver: number, taker: number): boolean {
     const { durable, durableOwners } = this.#placement.peers

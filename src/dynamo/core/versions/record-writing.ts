@@ -45,6 +45,7 @@ function writeSibling(out: Writer, sibling: Sibling): void {
   out.hex(2, sibling.request)
   out.uint(3, sibling.wallTime)
   if (value instanceof Uint8Array) out.bytes(4, value, true)
+  // A record may have only the size of a large value, whose bytes are stored or sent separately.
   else if (value !== undefined) out.uint(5, value.length)
   out.uint(6, sibling.clusterMs)
   for (const write of sibling.superseded) out.message(7, nested => writeSuperseded(nested, write))

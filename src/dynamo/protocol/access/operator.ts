@@ -52,6 +52,7 @@ export class Operator extends Machine<OperatorDependencies> {
    * cluster.
    */
   *restoreRevocations(revocations: readonly Revocation[]): Task<number> {
+    // An *open* cluster has no tickets, and so no revocation is valid in it.
     if (this.dependencies.gate.isOpen) return revocations.length
     const { valid, refused } = yield* this.#revocations.list.checked(revocations)
     yield* wait(written => this.#revocations.list.take(valid, written))

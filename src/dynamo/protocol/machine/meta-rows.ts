@@ -37,13 +37,15 @@ export const indexedKey: Uint8Array = metaKey('indexed')
 export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }
 
 /**
- * Meta row that says that a partition without a Merkle hash row is empty. It is absent in a new
- * storage and after an index rebuild.
+ * Meta row that is there when every partition with records has a row with its Merkle hash. A
+ * partition without such a row is then known to be empty. This meta row is absent in a new storage
+ * and after an index rebuild.
  */
 export const summedKey: Uint8Array = metaKey('summed')
 
 /**
- * Meta row of the first epoch that was never leased (`replica/epoch-lease.ts`). An *epoch* is the
- * number that each new copy of a key gets, and a peer reserves (*leases*) them in blocks.
+ * Meta row with the lowest epoch that this peer has never reserved (`replica/epoch-lease.ts`). An
+ * *epoch* is a number that each new copy of a key gets, which makes that copy a new actor in the
+ * key's vector clock. A peer reserves (*leases*) epochs in blocks, so it seldom writes this row.
  */
 export const epochLeaseKey: Uint8Array = metaKey('epoch-lease')

@@ -26,8 +26,9 @@ export class ClusterTime {
   readonly graceMs: number
   /**
    * How long this peer may hear from nobody (a *silence*) before it counts as cut off, and its
-   * cluster time stands still. A 24th of the grace period is small enough that the time counted
-   * during a silence cannot hide a long absence.
+   * cluster time stands still. Until then it counts on, so on its return it seems that much less
+   * behind than it was absent. With a 24th of the grace period, that error cannot hide a long
+   * absence.
    */
   readonly #silenceMsMax: number
   #timeMs: number
@@ -70,8 +71,9 @@ export class ClusterTime {
   }
 
   /**
-   * False while this peer is cut off, recovers from a long absence, or may have been suspended,
-   * which often stops only the monotonic clock.
+   * False while this peer is cut off, while the time is stopped because the peer recovers from a
+   * long absence (`stop`), or if the machine may have been suspended. A suspension often stops the
+   * monotonic clock but not the wall clock, so it shows as a growing distance between the two.
    */
   isRunning(now: Instant): boolean {
     const mayHaveSlept =

@@ -53,9 +53,12 @@ export function ringsOf(
 }
 
 /**
- * Returns one digest for both rings. The next ring's digest alone stays the same when an owner
- * joins again, for example after losing its disk. The digest is part of the wire protocol: a peer
- * of the previous release must compute the same from the same view.
+ * Returns one digest for both rings, by which peers tell that they mean the same ring change. The
+ * next ring's digest would not do. If Ada loses her disk and joins again, she is missing from the
+ * serving ring for a while, but the next ring is the same as before.
+ *
+ * The digest is part of the wire protocol: a peer of the previous release must compute the same
+ * from the same view. So it uses `announced` in place of `serving`.
  */
 export function digestOfBoth({ announced, next }: ViewRings): string {
   return announced.digest + next.digest

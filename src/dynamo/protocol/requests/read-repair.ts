@@ -25,9 +25,12 @@ export class ReadRepair extends Machine<{
 }> {
   send(key: Uint8Array, partition: number, merged: StoredRecord, replies: Replies): void {
     const { routing, partBytesMax } = this.dependencies
-    // The current owners: a peer that has lost the key since it replied would refuse the repair.
+    // Only the present owners are repaired. If the ring has changed since a peer replied, and that
+    // peer no longer owns the key, it would refuse the repair.
     const owners = routing.ring().owners(partition)
     for (const { target, records } of readRepairs(merged, replies, owners, partBytesMax)) {
+      // A large record is sent in several parts. Those take the stream for bulk traffic, so that
+      // they delay no requests.
       const lane = records.length === 1 ? 'request' : 'bulk'
       for (const record of records)
         this.io.send(

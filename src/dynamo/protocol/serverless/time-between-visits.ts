@@ -33,6 +33,8 @@ export function* countTimeSinceLastVisit(io: Io, time: ClusterTime): Task {
     // The pause is added to the cluster time of the last visit, and not to the present one. Another
     // member may have counted the same pause, and this peer may have adopted that member's time
     // already. The pause must not count twice.
+    // `countedMs` is the part of the cluster time that this peer has counted itself, and not
+    // adopted from others. It gets the pause too.
     time.advanceTo(io.now, last.timeMs + pauseMs, last.countedMs + pauseMs)
   }
   const visit = { wallMs, timeMs: time.at(io.now), countedMs: time.counted(io.now) }

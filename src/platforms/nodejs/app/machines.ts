@@ -48,6 +48,8 @@ export async function startNewMachine(
     if (performance.now() >= endMs) throw noMachineError(settings)
     await pause(waitsMs.retry)
   }
+  // The marker file is there until the copy is complete. So after a crash, a folder with half of
+  // the data is not taken for one that has it all.
   const markerFile = join(folder, appNames.joining)
   await writeFile(markerFile, '', { flush: true })
   await syncFolder(folder)
@@ -65,7 +67,10 @@ export async function startNewMachine(
   }
 }
 
-/** The copy may take any time, for as long as another machine answers. */
+/**
+ * Waits until the peer has copied the data. That may take any time. It fails only when no other
+ * machine has been reachable for the whole timeout.
+ */
 async function awaitBootstrap(peer: Peer, settings: MachineSettings): Promise<void> {
   const timeoutMs = Math.max(settings.folderWaitMs, waitsMs.connect)
   let heardAtMs = performance.now()

@@ -111,7 +111,10 @@ class ListItem implements ReceivedItem {
   }
 }
 
-/** What the items of one patch share. */
+/**
+ * Turns the records of one patch into what an app sees: the peer behind each write, and each item's
+ * context. All items of the patch share one decoder.
+ */
 class PatchDecoder {
   readonly #engineLink: EngineLink
   readonly #prefix: string
@@ -137,6 +140,9 @@ class PatchDecoder {
     const { seal, isEarly } = this.#reader
     const serversMs = this.#engineLink.clock.wallMs() - this.#engineLink.clockLeadMs
     this.#seal ??= sealWithKey(seal.cluster, seal.tag, seal.key)
+    // `seen` is what the context says that its holder has read. If values expire, that depends on
+    // the time by the servers' clocks, which is this device's time less its known lead. An early
+    // read comes before the engine has started, and does without that time.
     const seen = isEarly ? seenEarly(record) : seenByWriter(record, serversMs)
     return sealContext(this.#seal, fromMapKey(this.#prefix + name), seen)
   }

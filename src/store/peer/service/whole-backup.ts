@@ -17,9 +17,11 @@ export async function isBackupWhole(run: Run): Promise<boolean> {
   const { options, protocol, isFrozen } = run
   const { firstSync } = protocol.syncProgress
   if (!isFullyReplicated(options) || firstSync === 'complete') return true
-  // The founder of a group has nobody to sync with, and need not have passed `founder: true`. If
-  // she has reached the group's mailbox at the relay and found nobody else's data there, her data
-  // counts as the whole group (`wholeness.ts`), and so does her backup.
+  // The founder of a group has nobody to sync with, so her first sync stays `'none'`, unless the
+  // app has passed `founder: true`. A device may be the founder if nobody has invited it, and its
+  // data is not moving to a new link (`isFrozen`). If it has reached the group's mailbox at the
+  // relay and found nobody else's data there, its data counts as the whole group (`wholeness.ts`),
+  // and so does its backup.
   const mayBeFounder = firstSync === 'none' && !options.invited && !isFrozen
   return mayBeFounder && hasReachedMailbox(run)
 }

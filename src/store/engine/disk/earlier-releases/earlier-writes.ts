@@ -22,7 +22,10 @@ interface AdoptingOutbox {
   ): Promise<boolean>
 }
 
-/** `copyOf` reads the replica. A key whose writes cannot be stored keeps its hints. */
+/**
+ * Moves the writes of each key with a hint into the outbox, and then drops the key's hints.
+ * `copyOf` reads the key from the replica. If the outbox cannot store a write, the hints stay.
+ */
 export async function adoptEarlierWrites(
   run: RunningPeer,
   outbox: AdoptingOutbox,
@@ -50,7 +53,8 @@ async function adoptCopy(
 ): Promise<boolean> {
   const siblings = maximalSiblings(copy)
   const stored = siblings.map(({ dot, request, value, superseded, wallTime, expiresAtMs = 0 }) => {
-    // The copy's context covers all its siblings, and none of them has seen another.
+    // A write supersedes what its context covers. The copy's context covers all its siblings, so
+    // the other siblings are taken out of it. Otherwise this write would overwrite them.
     const others = siblings.flatMap(other => (other.dot === dot ? [] : [other.dot]))
     const seen = {
       context: withoutDots(copy.context, others),

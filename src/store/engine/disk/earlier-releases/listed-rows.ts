@@ -1,7 +1,8 @@
 /**
- * Scans the replica rows that `peer.keys()` lists. The migration from the first storage format
- * stores each entry of a collection under two keys (`migration/first-format.ts`). A list of all
- * keys skips the new key until somebody writes it, and so names the entry once, as it did before.
+ * Scans the replica rows that `peer.keys()` lists. In the first storage format, an entry of a
+ * collection had a plain key, such as `cart:42`. The migration keeps that key, and copies the entry
+ * to its new key `['cart', '42']` (`migration/first-format.ts`). So that a list of all keys does
+ * not name the entry twice, it skips the new key until somebody has written that key.
  */
 import { partsOf } from '../../../../dynamo/core/ring/two-part-key.ts'
 import { isCopiedEntry } from '../../../../dynamo/core/versions/earlier-releases/first-format.ts'
