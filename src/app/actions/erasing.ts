@@ -1,7 +1,10 @@
 /**
- * Deletes the stored actions of a user who is being erased, and is already locked out: her inboxes,
- * decisions, step results and answers (`README.md`). Her claims, the unique names of `claims.ts`,
- * are not released: a seat that she has booked stays booked.
+ * Deletes what is stored about the actions of a user whose account is being erased, and who is
+ * already locked out. That is her *inboxes* (her devices' queues of actions), the *decisions* to
+ * accept or refuse each action, the saved results of its steps, and the *answers* for her devices.
+ *
+ * Her *claims* stay. A claim is a unique name that an action has taken (`claims.ts`), so a seat
+ * that she has booked stays booked.
  */
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -36,8 +39,8 @@ interface Dependencies {
 const drainMs = { timeout: 90_000, poll: 200 }
 
 /**
- * Counts the user's actions that keep failing. The list also has the operator's orders to retry or
- * abandon them, whose items contain a slash.
+ * Counts the user's *stuck* actions, which are those that keep failing. `stuckList` also has the
+ * operator's orders to retry or abandon them. Those items contain a slash, and are not counted.
  */
 export async function stuckActionsOf(dependencies: Dependencies, user: string): Promise<number> {
   return (await itemsOf(dependencies, stuckList, user)).filter(item => !item.includes('/')).length

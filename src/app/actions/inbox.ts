@@ -165,8 +165,9 @@ export class Inbox {
 export const isBlocked = (action: StoredAction): boolean => action.isBlocked === true
 const waitsForEarlierWork = ({ waitsFor }: StoredAction): boolean => waitsFor !== undefined
 /**
- * True if the action has waited in the outbox for its earlier work. A blocked action has not: it
- * has reached the server ahead of that work, so it must keep its `waitsFor`.
+ * True if the outbox has held this action back for its earlier work, so that the work is sent once
+ * the action is. That does not hold for a blocked action, which has reached the server ahead of
+ * that work, and so must keep its `waitsFor`.
  */
 const hasWaited = (action: StoredAction): boolean =>
   waitsForEarlierWork(action) && !isBlocked(action)

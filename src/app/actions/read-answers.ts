@@ -6,8 +6,9 @@ import { textOf } from '../../store/support/text.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 
 /**
- * Returns the answers by id. Ids sort by time, so one range has them all, unless the device's clock
- * was set in between.
+ * Returns the answers by id. Ids sort by the time of sending, so the wanted ones are usually
+ * adjacent, and one range read finds them all. If the device's clock was changed, many other
+ * answers may lie between them. Each further read then skips ahead to the next wanted id.
  */
 export async function readAnswers(
   { peer, signal }: ProposerDependencies,

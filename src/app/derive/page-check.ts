@@ -48,8 +48,8 @@ export class PageCheck {
     const next = await (list.kind === 'source'
       ? this.#checkSources(list, from)
       : this.#checkTarget(list, from))
-    // Some read was *degraded*: it has not reached all owners, so it may have been stale. The scan
-    // counts as `unconfirmed`, and the list is scanned again once all owners answer.
+    // Some read was *degraded*: it has not reached all owners, so it may have been stale. A retry
+    // with the reason `unconfirmed` is queued, which scans the list again once all owners answer.
     if (reads.degradedCount > degradedCount)
       retries.add(`scan ${list.key}`, 'unconfirmed', () => lists.scan(list, 'scrub'))
     return { next, hasRepaired: this.#hasRepaired }
@@ -123,7 +123,8 @@ export class PageCheck {
     const expected = new Map<string, unknown>()
     for (const [id, rows] of this.#wanted)
       if (rows.has(target.scope)) expected.set(id, rows.get(target.scope))
-    // A list that cannot be read must not hold up the others. Its rows go to the retries.
+    // A target that cannot be read is not compared, so that it does not hold up the others. All its
+    // expected rows are then reconciled below, where those that fail are queued for a retry.
     if (target.feed.failure === undefined) {
       await target.feed.opened()
       for await (const page of reads.pages(target.list, range)) {
@@ -135,8 +136,8 @@ export class PageCheck {
   }
 
   /**
-   * `suspect` is a target in which these rows were seen. It is checked too, even if the index does
-   * not list it for them.
+   * Reconciles these ids. `suspect` is a target in which their rows were seen. That target is
+   * checked too, even if the reverse index does not list it for them.
    */
   #reconcile(ids: readonly string[], suspect?: Target): Promise<void> {
     return forEachConcurrently(ids, Math.min(ids.length, repairsAtOnce), async id => {

@@ -1,11 +1,14 @@
 /**
- * The definition of a materialized view. The app's function `rows` maps each input entry (a
- * *source*) to *rows*, at most one for each output list (a *target*). A *scope* is one list of a
- * collection, such as a team's. A row's id encodes its source, so either can be found from the
- * other.
+ * The definition of a materialized view, which is a collection that a back end computes from
+ * another. For example, it may copy each task into a list of its assignee.
  *
- * A collection's *own list* is the one outside all scopes. A *subscope* is a list nested in a
- * scope, as in `visits.in('firm').in('2027-03')`.
+ * The app's function `rows` maps each input entry (a *source*) to output entries (*rows*), at most
+ * one for each output list (a *target*). A row's id encodes its source, so either can be found from
+ * the other.
+ *
+ * A *scope* is one list of a collection, such as a team's. A collection's *own list* is the one
+ * outside all scopes. A *subscope* is a list nested in a scope, as in
+ * `visits.in('firm').in('2027-03')`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'
@@ -37,8 +40,9 @@ export interface View {
     path: SourcePath
   ): readonly DerivedRow<unknown>[]
   /**
-   * The part of the app's code that can be inspected, as text. A difference proves a change, but
-   * equality proves nothing.
+   * The source text of the app's function, for detecting that a deploy has changed the view. A
+   * different text proves a change. An equal text proves nothing, because the function may call
+   * others that have changed.
    */
   readonly code: string
   /** True if each row lies in the scope of its source. */
@@ -49,8 +53,9 @@ export interface View {
   /** True if the sources in subscopes get rows too. */
   readonly followsSubscopes?: boolean
   /**
-   * True if writing a row can run a *hook*, the app's trigger after a write. The row then inherits
-   * its source's count of hooks in a row, which detects loops (`hook-depth.ts`).
+   * True if writing a row can run a *hook*, the app's trigger after a write. Such a hook may write
+   * a source again, which would loop for ever. So each write counts the hooks that have led to it,
+   * and a row inherits that count from its source (`hook-depth.ts`).
    */
   readonly tracesHooks?: boolean
 }
@@ -61,6 +66,7 @@ export interface Origin {
   readonly id: string
 }
 
+/** The rows of one source, by the scope of their target, and the error if computing them failed. */
 export interface Rows {
   readonly byScope: ReadonlyMap<string, unknown>
   readonly failure?: { readonly error: unknown }
@@ -122,8 +128,9 @@ export function originOf(view: View, rowId: string): Origin | undefined {
 }
 
 /**
- * A digest of the view's lists and shape. The cursors of a checkpoint count only for a view with
- * the same layout.
+ * A digest of which lists the view reads and writes. A *checkpoint* stores how far the view has
+ * read its lists, so that it can resume after a restart. Those positions are valid only for a view
+ * with the same digest.
  */
 export function layoutOf(view: View): string {
   // Scopes are given as an array of names, or as a collection, for which its list's name stands.
@@ -135,8 +142,12 @@ export function layoutOf(view: View): string {
 }
 
 /**
- * Calls the app's `rows`. `entry` is the entry of `fromGroups` that names the source's scope. A
- * source that fails has no rows, because its old ones may show what a user may no longer see.
+ * Computes the rows of a source with the app's `rows`. If `fromGroups` is a collection, such as one
+ * of all teams, `entry` is its entry for the source's scope. `Unreadable` stands for a stored value
+ * that cannot be decoded.
+ *
+ * If the source is unreadable or `rows` throws, the source has no rows, so its old ones are
+ * deleted. Keeping them could show a user data that she may no longer see.
  */
 export function rowsOf(view: View, origin: Origin, source: unknown, entry: unknown): Rows {
   if (source instanceof Unreadable) return { ...noRows, failure: source }

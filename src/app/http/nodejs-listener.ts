@@ -56,8 +56,9 @@ export function nodejsListener<Incoming extends NodejsRequest>(
 }
 
 /**
- * `undefined` for a request that cannot be a `Request`, or whose path `URL` would turn into that of
- * another key.
+ * Converts a request of Node.js to a web `Request`. Returns `undefined` if it is malformed, or if
+ * `URL` would rewrite its path. The path names a key of the store, so a request for `/a/../b` would
+ * otherwise silently read or write the key `b`.
  */
 function requestOf(incoming: NodejsRequest, signal: AbortSignal): Request | undefined {
   const { method = 'GET', url = '' } = incoming
@@ -102,7 +103,8 @@ function malformed(): Response {
  * body is refused, before the answer is out.
  */
 function bodyOf(incoming: NodejsRequest): ReadableStream<Uint8Array> {
-  // A stream that is over throws at each further call, here in a listener where nobody catches it.
+  // `enqueue` and `close` throw once the web stream is closed or cancelled. They are called from
+  // event listeners, where nobody could catch that, so `isOver` guards them.
   let isOver = false
   const end = (last: () => void): void => {
     if (!isOver) last()

@@ -36,9 +36,10 @@ export interface BackgroundDependencies {
   readonly environment?: Environment
   readonly nowMs?: () => number
   /**
-   * Is given for a process that may be just a maintenance script, and resolves once it proves to be
-   * the app. The list of schedules is published only then. A script declares no schedules, and
-   * publishing its empty list would record the app's schedules as removed.
+   * Set if this process may be a maintenance script, and not the app's server. It resolves when the
+   * process serves a request, which a script never does. The list of schedules is published only
+   * then: a script declares no schedules, and publishing its empty list would record the app's
+   * schedules as removed.
    */
   readonly provenApp?: Promise<void> | undefined
 }

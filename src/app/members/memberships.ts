@@ -57,7 +57,7 @@ import {
 
 type TeamRows = readonly Entry<MemberRow & AboutRow>[]
 
-/** A run of `settle` that has not begun. A team has at most one queued, and one running. */
+/** A call of `settle` that waits for its turn. A team has at most one queued, and one running. */
 interface QueuedRun {
   /** The users whose rows are written even if they look right. Later calls add theirs. */
   readonly forcedUsers: Set<string>
@@ -136,10 +136,12 @@ export class Memberships {
     if (change.type === 'found' && this.rules.roles.size === 0)
       return { refusal: 'no roles declared' }
     if (change.type !== 'remove') return this.#agree(team, change, by, id)
-    // After a restore, Ben's list may have a team whose state lacks him. Settling visits only the
-    // users that the team knows, so his row is replaced by a tombstone here. The tombstone keeps
-    // the version that the row had before the agreement, which is why the row is read first. If Ben
-    // joins again meanwhile, his new row has a higher version, and stays.
+    // A removal has one more step. After a restore, Ben's own list of teams may name a team whose
+    // state does not have him as a member. `settle` visits only the users that the team knows, so
+    // it would never remove that row. It is therefore replaced by a tombstone here.
+    //
+    // The row is read before the agreement, and the tombstone gets the version that was read. If
+    // Ben joins again meanwhile, his new row has a higher version, and so survives the tombstone.
     const list = userListOf(this.peer, change.user)
     const { value: row } = await list.get(team, this.strict)
     const outcome = await this.#agree(team, change, by, id)
@@ -338,8 +340,9 @@ export class Memberships {
     if (founder === undefined || founded === undefined) return
     const list = userListOf(this.peer, founder)
     const { version: present = 0 } = (await list.get(generationId, this.strict)).value ?? {}
-    // A page chooses the id, so the id may name a future generation. Her grant would cover the team
-    // once she reached that generation, even after a removal. So she moves past it now.
+    // `founded` is the generation in the team's id, and `present` is the founder's own. Her page
+    // chooses the id, so `founded` may lie in the future. Her grant would cover the team once she
+    // reached that generation, even after a removal. So her generation is moved past it now.
     const keepsGeneration = present === founded && roles.get(founder) === this.rules.founderRole
     if (keepsGeneration || present > founded) return
     await this.endGeneration(founder, founded)
@@ -416,8 +419,8 @@ function transitionOf(rules: CheckedRules, { listedRole, role, isForced }: UserR
 }
 
 /**
- * Rebuilds an empty state for a team whose list is in a backup, and whose state is not. `caughtUp`
- * then adds the members.
+ * Makes an empty state for a team whose list of members was restored from a backup that lacks its
+ * state. `caughtUp` then adds the members from that list.
  */
 function lostState(rows: TeamRows): TeamState {
   const name = rows.find(({ id }) => id === aboutId)?.value.name ?? ''

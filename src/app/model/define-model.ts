@@ -30,10 +30,12 @@ interface DeclaredRights {
 
 const bytesMaxDefault = 256 * 1024
 const yearMs = 365 * 86_400_000
+/** The most names in the option `dropped`, and in `history.roles`. */
 const droppedMax = 1000
 /**
- * The names that a team's collection cannot have. A team's object has its collections beside these
- * members, and `await` looks for a `then`.
+ * The names that a team's collection cannot have. Collections become properties of the team's
+ * object, as in `team.tasks`, so they must not clash with its other properties. A `then` would make
+ * `await` take the team for a promise.
  */
 const reservedNames = new Set(
   'id name role isNew isBeyondLimit can members space invite withdraw setRole remove leave rename delete then'.split(

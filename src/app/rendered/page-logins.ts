@@ -6,15 +6,22 @@ import type { RenderedRows } from '../../store/api/rendered.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
 
 /**
- * The logged-in user by cluster, or by the empty text for a session that names none. `undefined`
- * stands for nobody. This module also runs on a server that renders pages. No session is opened
- * there, so the map stays empty.
+ * The logged-in user, by the name of the cluster. A session that names no cluster is stored under
+ * `''`, and counts for every cluster without an entry. The value `undefined` means that nobody is
+ * logged in, and a missing entry means that this is not known yet.
+ *
+ * This module also runs on a server that renders pages. No session is opened there, so the map
+ * stays empty.
  */
 export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__PURE__ */ cell<
   ReadonlyMap<string, string | undefined>
 >(new Map())
 
-/** By cluster, the user of the rendered rows that this page shows, until a session knows better. */
+/**
+ * By cluster, the user for whom the server has rendered this page's rows. The login
+ * (`../session/login.ts`) reads it, so that a page rendered for Ben does not open the data of Ada,
+ * who was logged in last. An entry is dropped once the real login is known.
+ */
 export const renderedUsers: Map<string, RenderedRows['user']> = /* @__PURE__ */ new Map()
 
 export function recordLogin(cluster: string, user: string | undefined): void {

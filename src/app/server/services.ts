@@ -120,8 +120,9 @@ export function startServices(
 }
 
 /**
- * Returns a test for the teams that a request for a file names in its URL. So a photo costs the
- * reads of one team, and not of all.
+ * For a request for a file, returns a test of whether its URL names a given team. The login then
+ * reads the user's rights in those teams alone, and not in all her teams for each photo. Returns
+ * `undefined` for any other request.
  */
 function teamsOfFile({ url }: Request, filesAt: string): ((team: string) => boolean) | undefined {
   if (!new URL(url).pathname.startsWith(`${filesAt}/`)) return undefined

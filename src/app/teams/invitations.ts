@@ -1,8 +1,10 @@
 /**
  * Makes and verifies the invitations of teams. An invitation's secret never reaches a server. It is
- * the seed of a key pair: the team stores the public key, and a guest sends a signature of her own
- * name. An action's input is stored, and is in backups, but whoever reads that signature there
- * cannot join with it.
+ * the seed of a key pair, whose public key is the invitation's id, which the team stores.
+ *
+ * To join, Ada sends an action with a signature of the team's id and her own user name. That action
+ * is stored, and ends up in backups. If Ben reads it there, he cannot join with it, because the
+ * signature is valid only for Ada's name.
  *
  * Pages import this file statically. If it were loaded on demand, a page that has stayed open
  * through a deploy would ask for a script that the server no longer has.
@@ -49,8 +51,9 @@ export function proofOf(text: unknown, user: string): Proof {
 }
 
 /**
- * Undoes any depth of percent-encoding. A login page or a mail filter puts the link into a query,
- * once or more often. The `23` of `%23` would otherwise pass for the start of the team's id.
+ * Undoes any depth of percent-encoding. A login page or a mail filter may put the link into the
+ * query of another URL, once or more often. The `#` before the code then becomes `%23`, whose `23`
+ * would pass for the start of the team's id.
  */
 const unescaped = (text: string): string =>
   text.replaceAll(/%(?:25)*([\da-f]{2})/gi, (_, hex: string) =>

@@ -83,7 +83,9 @@ class PageTeams implements Teams, TeamDependencies {
     this.user = user
     this.opened = rules.model?.open(peer)
     if (this.opened !== undefined) this.opened.page = this.#pageUser()
-    // Their types follow from the model, which `teamsOf` knows.
+    // `mine` and `everyone` are the user's private collections and the public ones. Their types
+    // depend on the model, so they are declared as `undefined` here, and the cast in `teamsOf`
+    // gives them their real types.
     this.mine = this.opened?.user(user) as undefined
     this.everyone = this.opened?.everyone as undefined
     this.#peer = peer
@@ -106,8 +108,8 @@ class PageTeams implements Teams, TeamDependencies {
     const { foundedMax = Infinity } = this.rules.space ?? {}
     if (foundedMax === 0) throw errorOf('no founding')
     // A new team's id contains the user's *generation*, an epoch number from her ticket
-    // (`../model/ids.ts`), so this waits for the ticket. A device that is offline at its first
-    // start gets an error instead, and uses the first generation.
+    // (`../model/ids.ts`), so this waits for the ticket. If the device is offline at its first
+    // start, the wait ends with `error` set. The team is then founded with the first generation.
     await until(
       this.#ticketed,
       ({ isKnown, error }) => isKnown || error !== undefined,

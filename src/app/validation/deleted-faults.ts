@@ -21,7 +21,9 @@ const bytesOf = (siblings: Siblings = []): number =>
   siblings.reduce((sum, { value }) => sum + overheadBytes + (value?.length ?? 0), 0)
 
 export class DeletedFaults {
-  /** By the client that has deleted them and their key, the latest last. */
+  /**
+   * The deleted values, by client and key (`nameOf`). The oldest come first, and are evicted first.
+   */
   readonly #entries = new Map<string, Siblings>()
   #bytes = 0
 
@@ -34,7 +36,7 @@ export class DeletedFaults {
     if (!wasInvalid(write)) return
     const name = nameOf(write.peerId, key)
     this.#forget(name)
-    // A value may be a view of a much larger buffer.
+    // Each value is copied, because it may be a view that keeps a much larger buffer in memory.
     const siblings = write.before.map(each => ({
       ...each,
       value: each.value && Uint8Array.from(each.value)

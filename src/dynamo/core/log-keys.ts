@@ -1,9 +1,15 @@
 /**
  * Maps the keys of a Yjs document's edits back to the document. The edits are the items of a list
- * of their own, the document's *log*, whose name ends in `:@yjs` (`document-log.ts`). Permissions
- * and the outbox must treat a write to that log as a write to the document.
+ * of their own, the document's *log*. Permissions and the outbox must treat a write to that log as
+ * a write to the document.
  *
- * Only the engine needs this, so it is apart from `document-log.ts`, which a page loads at once.
+ * `logOf` in `document-log.ts` names a log by the document's *path*, which is its key with a slash
+ * between the parts, and an ending. The key `'a/b'` has the log `a/b:@yjs`. The key `['a', 'b']`
+ * has `a/b:@yjs.1`, where 1 is the length of its first part. A very long path is *truncated*, and
+ * the document's key then cannot be recovered from the name.
+ *
+ * Only the engine needs this file, so it is apart from `document-log.ts`, which a page loads at
+ * once.
  */
 import { toMapKey } from './bytes/bytes.ts'
 import { documentOf, logMarker } from './document-log.ts'
@@ -25,7 +31,11 @@ export function entryOfWrite(key: Uint8Array): Uint8Array | undefined {
   return document && partsOf(document)?.[1]
 }
 
-/** The same as {@link documentOf} for a key that is given by {@link toMapKey}. */
+/**
+ * Returns the key of the document whose log has the item with the key `name`, or `undefined` if
+ * that is no item of a log. Both keys are strings with one character for each byte ({@link
+ * toMapKey}).
+ */
 export function documentNamed(name: string): string | undefined {
   const document = name.includes(logMarker)
     ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0)))

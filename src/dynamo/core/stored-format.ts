@@ -31,8 +31,9 @@ export const storedLabel: number = unconvertedFormat > 2 ? unconvertedFormat : 1
 export const readableSince = '0.1.0'
 
 /**
- * The refusal of a storage that a later release wrote. `found` is `undefined` if the number is
- * damaged. `details` are further ones.
+ * Makes the error for a storage that a later release wrote. `found` is the number in that storage,
+ * or `undefined` if it is damaged. `needs` is the first release that can read it, if that is known.
+ * `details` are added to the error's details.
  */
 export function unknownFormatError(
   location: string,

@@ -18,8 +18,9 @@ import { makeWaitingEdits } from '../../app/rendered/waiting-edits.ts'
 import { neverChanges } from './use-live.ts'
 
 /**
- * The rendered rows, with the edits that wait for the peer. Once a peer has read, they are shown no
- * more: not after a sign-out, and not by a component that mounts later.
+ * Returns the early rows, or `undefined` when they must not be shown. `hasRead` is true once the
+ * calling component has its first result from the peer. From then on the early rows are never shown
+ * again: not after a sign-out, and not by a component that mounts later.
  */
 export function useEarlyRows<Value>(
   rendered: Rendered<Value> | undefined,

@@ -1,7 +1,9 @@
 /**
  * The sync state of a Yjs document: whether its writes are still in the device's outbox, or a
- * server has acknowledged them. It combines the states of the update log and of the document's key,
- * which is the manifest of that log.
+ * server has acknowledged them.
+ *
+ * A document is stored in two places. Its edits are the items of a list, its *log*, and the
+ * document's own key has a manifest of that log. This file combines the sync states of both.
  */
 import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
@@ -26,7 +28,7 @@ export class Progress {
     this.#scopes = [peer.sync({ list: log }), peer.sync({ key })]
   }
 
-  /** Where the writes of the log and of the key are. */
+  /** It is `'on the server'` only if that holds for both the log and the key. */
   get state(): SyncState {
     const states = this.#scopes.map(scope => scope.snapshot())
     return states.find(state => state !== 'on the server') ?? 'on the server'

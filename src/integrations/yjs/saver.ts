@@ -16,7 +16,10 @@ import { hasCode } from './failures.ts'
 import { retryMs, type DocDependencies } from './dependencies.ts'
 import { joined, merged } from './updates.ts'
 
-/** Online, each edit sends its whole item again, to the servers and to every reader. */
+/**
+ * When an item is full. It is kept small while online, because each edit sends the whole item
+ * again, to the servers and to every reader.
+ */
 const itemBytesMax = { online: 512, offline: 4096 } as const
 /**
  * An item can be written again only with the context that its last put returns. An edit waits this
@@ -45,7 +48,10 @@ interface OpenItem {
 
 export interface SaverEvents {
   isOffline(): boolean
-  /** The context of an item that the log shows with this write alone. */
+  /**
+   * Returns the item's context from the watch of the log, if the watch shows the write `requestId`
+   * as the item's only value.
+   */
   contextOf(key: Uint8Array, requestId: string): Context | undefined
   /** A put has ended. `error` is `undefined` if it has succeeded. */
   ended(error: unknown): void

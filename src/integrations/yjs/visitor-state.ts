@@ -1,7 +1,9 @@
 /**
- * Sanitises the awareness state of another user. The bindings of CodeMirror, ProseMirror, Quill and
- * Monaco trust four parts of it: they write the user's colours into `style` attributes, make a text
- * of the name, and throw on a cursor that is no pair of positions. All other fields pass unchanged.
+ * Sanitises the awareness state of another user, which is what Yjs shares about her presence: her
+ * name, her colour and her cursor. She can send anything, and the bindings of CodeMirror,
+ * ProseMirror, Quill and Monaco trust it. They write her colours into `style` attributes, convert
+ * her name to a string, and throw on a cursor or selection that is not a pair of positions. All
+ * other fields pass unchanged.
  */
 import { XmlFragment, type Doc } from 'yjs'
 
@@ -33,12 +35,12 @@ export function checkedState(received: object, doc: Doc): object {
   return Object.defineProperty(state, 'cursor', { get: () => (hasProseMirror() ? null : cursor) })
 }
 
-/** An editor has its own colour and name for a user who names none. */
+/** Drops an unsafe colour or name. The editor then shows its default in that place. */
 function checkedUser(user: Fields): Fields {
   const isSafe = ([field, value]: readonly [string, unknown]): boolean => {
     if (field === 'color' || field === 'colorLight')
       return typeof value === 'string' && colour.test(value)
-    // Making a text of an object can throw.
+    // Converting an object to a string can throw, so the name must not be one.
     const isObject = typeof value === 'object' && value !== null
     return field !== 'name' || !isObject
   }

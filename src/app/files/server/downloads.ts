@@ -33,9 +33,9 @@ export class Downloads {
   async forDevice(request: Request, path: string, reader: string): Promise<Response> {
     const { storage } = this.#files
     const headers = { 'content-type': plainType }
-    // A storage that takes uploads by `write` is a folder, whose files are served directly, by
-    // ranges. But an app may have wrapped the storage's `read` in a function of its own, which must
-    // then see each download.
+    // A storage that takes uploads by `write` is a folder. `serve` reads its files by ranges, and
+    // bypasses `read`. That is not allowed if the app has wrapped `read` in a function of its own,
+    // because the app expects that function to be called for each download.
     const isDirect = 'write' in storage.upload && !wraps(storage, 'read')
     const needsNoRead = request.method === 'HEAD' || isDirect
     if (storage.extended !== undefined && needsNoRead)
@@ -47,8 +47,9 @@ export class Downloads {
     let found: ReadableStream<Uint8Array> | URL | undefined
     try {
       found = await this.#files.read(path)
-      // The URL goes out as JSON, and not as a redirect. A browser would follow a redirect with the
-      // same request, so with `credentials: 'include'` and the app's headers, which are not for S3.
+      // The signed URL goes out as JSON, and not as a redirect. A browser that follows a redirect
+      // repeats its request, so it would send S3 the credentials and headers that are meant for the
+      // app's server.
       if (found instanceof URL) {
         permit.end()
         return Response.json({ url: found.href })

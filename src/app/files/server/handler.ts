@@ -173,9 +173,10 @@ export function filesHandler<Extra = void>(
   }
 
   /**
-   * Answers whether a file is stored. A device may name its user in the query, and drops its copy
-   * on `isForbidden`. So that answer is given only if the named user is the one who is logged in.
-   * Otherwise Ben's login in the same browser could make Ada's device drop files that she may read.
+   * Answers whether a file is stored. The answer `isForbidden` makes a device drop its cached copy.
+   * So the device names its user in the query, and gets that answer only if she is the one who is
+   * logged in. Otherwise Ben's login in the same browser could make Ada's device drop files that
+   * she may read.
    */
   async function stateOf({ path, group, query }: Target, caller: Login): Promise<FileState> {
     const key = utf8(group)
@@ -343,7 +344,10 @@ function headersToShow(type: string, caching: string): Readonly<Record<string, s
   }
 }
 
-/** As tus allows, a device sends `PATCH` as `PUT`, because an app's router may pass on no more. */
+/**
+ * A device sends `PATCH` as `PUT` with an override header, as tus allows, because the router of an
+ * app may not pass `PATCH` requests on to this handler.
+ */
 function methodOf({ method, headers }: Request): string {
   const isPart = headers.get('x-http-method-override') === 'PATCH'
   return isPart && (method === 'PUT' || method === 'POST') ? 'PATCH' : method

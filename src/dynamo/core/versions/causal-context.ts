@@ -159,6 +159,8 @@ export function truncated(
   const keptLoose = loose
     .filter(({ actor }) => kept.has(actor))
     .sort((a, b) => b.counter - a.counter)
+  // A dropped actor may have written a current sibling. That actor comes back with the counter 0,
+  // and `normalised` adds only its current dots, so all its other events are forgotten.
   const currentOfDropped = current.filter(({ actor }) => !kept.has(actor))
   const emptyEntries = vectorOf(
     currentOfDropped.map(({ actor }) => [actor, { counter: 0, stamp: stampOf(context, actor) }])

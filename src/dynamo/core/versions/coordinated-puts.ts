@@ -17,16 +17,18 @@ import type { Dot } from './dot.ts'
  *
  * Say that Ada has coordinated two writes of the key, so her next dot is Ada:3. Her copy must say
  * Ada:2 exactly, and the writer must not claim to have seen Ada:3. If a forged context says Ada:9,
- * a replica that has it would drop her new write as already overwritten. When the entry was forged
- * or truncated, she must write under another actor id.
+ * a replica that has it would drop her new write as already overwritten. The result is also false
+ * if her copy's context has forgotten Ada:2, because it was truncated. In either case she must
+ * write under another actor id.
  */
 export function mayFollow(dot: Dot, held: CausalContext, seen: CausalContext): boolean {
   return counterOf(held, dot.actor) === dot.counter - 1 && !covers(seen, dot)
 }
 
 /**
- * Resets each stamp above `ceiling` to 1, because such a stamp is forged. Its actor then counts as
- * the least recently active. Otherwise it would outrank the honest actors for ever.
+ * Resets each stamp above `ceiling` to 1, because such a stamp is forged. A context that grows too
+ * large forgets the actors with the lowest stamps. An actor with a forged stamp would otherwise
+ * stay for ever, and honest ones would be forgotten in its place.
  */
 export function withStampsUpTo<Holder extends { readonly context: CausalContext }>(
   holder: Holder,

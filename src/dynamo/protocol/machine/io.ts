@@ -36,8 +36,8 @@ export class Io {
   #lastId: number
 
   /**
-   * `run` is 32 random bits. It keeps a reply to an earlier run of this peer from matching a
-   * request of this run.
+   * `run` is 32 random bits, drawn anew at each start of the peer. They choose where the message
+   * ids begin, so that a late reply to a request from before a restart matches no new request.
    */
   constructor(run: number) {
     this.#lastId = run * idsPerRun
@@ -101,14 +101,16 @@ export class Io {
 
   /** When {@link wake} is due next; `Infinity` for never. */
   deadline(): number {
+    // Drop the cancelled timers at the head of the queue, so that none of them causes a wake-up.
     while (this.#timers.first !== undefined && this.#timers.first.run === undefined)
       this.#timers.takeDue(Number.POSITIVE_INFINITY)
     return this.#timers.next()
   }
 
   /**
-   * Runs the timers that are due. A timer that they set waits for the next step, and so do those
-   * after one that throws.
+   * Runs the timers that are due. A timer that is set by one of these callbacks waits for the next
+   * step, even if it is due at once. If a callback throws, the timers that have not run yet are
+   * queued again for the next step.
    */
   wake(): void {
     const due: Scheduled[] = []

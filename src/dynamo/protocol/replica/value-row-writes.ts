@@ -28,6 +28,9 @@ export function withValueRows(
   after: LocalRow | undefined,
   bytesMax: number
 ): { readonly row: LocalRow | undefined; readonly operations: readonly BatchOperation[] } {
+  // A sibling is *at hand* if the record has its value, and not just its size. A record is *whole*
+  // if all its siblings are at hand, so it refers to no value row. The common case is a small
+  // record that is whole before and after, which needs no further writes.
   const isSmall =
     after === undefined || (valueBytes(after.record) <= bytesMax && isWhole(after.record))
   if (isSmall && (before === undefined || isWhole(before.record)))

@@ -145,9 +145,13 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
           this.#replicate()
         return acknowledgement(routing.self, this.id, key, ownHints)
       },
+      // An owner stores the write in any case. A coordinator that is no owner refuses it if its
+      // hints would exceed their limit.
       takesHints: record =>
         this.firstOwners.includes(routing.self) ||
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
+      // These rows are stored in one batch with the record: the hints, and a full replica's marks
+      // that no other peer has its write yet.
       hints: record => {
         const own = hints.store(ownHints, key, record)
         const marks = this.#from === routing.self ? unshared.began(this.id, key) : none
@@ -345,8 +349,10 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     if (!routing.isReachable(from)) return true
     const isQuorumAtRisk = isShort(this.tally)
     if (!isQuorumAtRisk) return !shedding.isBacklogged && !shedding.isRecovering
-    // The quorum is at risk. Until this server has missed a deadline itself (`isRecovering`), the
-    // slow owner may just have a hung disk, so a fallback is free. After that it costs a token.
+    // The quorum is at risk. Until this server is backlogged and has missed a deadline itself
+    // (`isRecovering`), the slow owner may just have a hung disk, so a fallback is always allowed.
+    // After that the ring is likely overloaded, and a token bucket (`fallbacks`) limits the extra
+    // load.
     return !(shedding.isBacklogged && shedding.isRecovering) || fallbacks.take()
   }
 
@@ -391,7 +397,9 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     const served = this.#plan.recipients.get(from) ?? []
     const carriedHint = served.some(owner => owner !== from)
     if (!carriedHint) return this.giveUp(from)
-    // The owner may not know the joining peer that its hint names. It still takes its own copy.
+    // This owner was also asked to keep a hint for another peer. It may have refused only because
+    // that peer is joining, and is unknown to it. So the hint goes to somebody else, and the owner
+    // is sent its copy again without one.
     this.replace(from)
     this.#plan.recipients.set(from, [])
     this.#sendTo(from)

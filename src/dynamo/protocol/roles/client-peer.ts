@@ -40,7 +40,10 @@ export class ClientPeer extends CommonPeer {
     if (this.isLeaving()) this.leave()
   }
 
-  /** Clients do not connect to each other, so this is a peer without a valid ticket. */
+  /**
+   * Handles a message from a sender that is not admitted as a member. Clients do not connect to
+   * each other, so that sender has no valid ticket, and is disconnected.
+   */
   protected fromClient(from: PeerId): undefined {
     this.gate.disconnect(from)
     this.io.count('refused.ERR_FORBIDDEN')

@@ -45,7 +45,10 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
     this.#timer.after(0)
   }
 
-  /** Queries again, because a member answers only a query that names its own rings. */
+  /**
+   * Call when the membership has changed. The pending queries are sent again at once, because a
+   * member answers a query only if it names the same rings as that member sees.
+   */
   ringChanged(): void {
     if (this.#pending.size > 0) this.#timer.after(0)
   }

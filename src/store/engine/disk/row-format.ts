@@ -1,7 +1,7 @@
 /**
- * Detects the format of a storage's rows, and migrates them if it is an earlier one. Current data
- * costs only a few more keys in a read that a start makes anyway, and the code of the migration is
- * not loaded.
+ * Detects the format of a storage's rows, and migrates them if it is an earlier one. For a storage
+ * in the current format this is cheap: `formatKeys` are added to a read that every start makes
+ * anyway, and the code of the migration is never loaded.
  */
 import { Reader } from '../../../dynamo/core/bytes/codec.ts'
 import {
@@ -82,8 +82,8 @@ export async function markFormat(format: number, storage: Storage): Promise<void
 }
 
 /**
- * In the first format a replica row has its record in field 2, right after the epoch. Later that
- * field is a number.
+ * True if the first replica row has the layout of format 1. Such a row begins with a number, its
+ * epoch, and has its record in field 2. In later formats, field 2 is a number too.
  */
 async function beginsWithFirstFormat(storage: Storage): Promise<boolean> {
   for await (const { value } of intactRows(

@@ -1,6 +1,7 @@
 /**
- * What a peer says when another one does not let it in. A wrong secret must not look like an empty
- * network.
+ * Turns a refused connection into the code and message that the user sees. `by` says which side has
+ * refused: this peer (`'self'`), or the `'other'`. Without such a message, a peer with a wrong
+ * secret would look as if it simply found nobody on the network.
  */
 import type { ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -27,10 +28,10 @@ export function joinRefusalOf(
 }
 
 /**
- * True if the other peer runs a release that is too old for this one. Such a peer cannot know what
- * to advise, so its own message is not shown. It does not always name the version as the reason: it
- * reads this peer's ticket before it compares the wire versions, and so may first fail at a field
- * of that ticket that it does not know.
+ * True if this peer was refused by one whose release is too old. The old peer cannot know what to
+ * advise, so its message is not shown. It does not always name the version as its reason: it reads
+ * this peer's ticket before it compares the wire versions, and may first fail at a newer field of
+ * that ticket.
  */
 function isByOutdatedPeer(refusal: Refusal): boolean {
   const hasMetUnknownField = /field \d+ is unknown/.test(refusal.message)

@@ -44,7 +44,7 @@ import { isFullyReplicated, replicasOfAll } from '../../../dynamo/core/ring/full
 /** {@link PeerOptions} with every default filled in. */
 export interface CheckedPeerOptions {
   readonly cluster: string
-  /** Empty if it is `cluster`. */
+  /** The cluster's name under the group's first invite link. It is empty if that is `cluster`. */
   readonly firstCluster: string
   /**
    * Keeps the peer offline until it knows that its invite link is still the group's newest. Only a
@@ -294,7 +294,10 @@ function zoneOption(reader: OptionReader): string | undefined {
   )
 }
 
-/** A wrong authority is not quoted: it may be the key. */
+/**
+ * Reads `authority` and `ticket`. An error does not quote a wrong `authority`, because the caller
+ * may have passed the private key by mistake.
+ */
 function authorityOptions(
   reader: OptionReader
 ): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
@@ -348,7 +351,10 @@ export function checkJoinList(addresses: unknown): readonly string[] {
   return list
 }
 
-/** Names a write call of a tab, so that it counts once (`outbox/taken-calls.ts`). */
+/**
+ * Identifies a write that a tab has sent to the leader tab. The tab repeats a call whose answer it
+ * has missed, and this id keeps the write from being applied twice (`outbox/taken-calls.ts`).
+ */
 export interface TabCall {
   readonly tab: string
   /** Counts the tab's write calls. */

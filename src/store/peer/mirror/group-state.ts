@@ -48,7 +48,9 @@ export function groupState(
       .call('group', { signal, back: async state => set(update(state)) })
       .catch(() => undefined)
   }
-  // Subscribers and snapshots must agree, or React could keep a state that nobody corrects.
+  // While there is a subscriber, a snapshot returns what that subscriber was last told. A fresh
+  // read could show React a passing state that the subscription never reports. No later event would
+  // correct it, and it would stay on the screen.
   const snapshot = (): GroupState => (subscription?.aborted === false ? latest : read())
   return untilStopped(engineLink.stopped, live(latest, follow, snapshot), (_reason, last) => ({
     ...last,

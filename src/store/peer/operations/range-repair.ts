@@ -103,9 +103,10 @@ class RangeRepair {
   }
 
   /**
-   * Asks the donor to repair the recipient, again and again. Each reply names the partitions to ask
-   * about `later`, and counts the hints that still wait for the recipient. A reply without progress
-   * is *stalled*.
+   * Asks the donor to repair the recipient, until no partition is left. In each reply, `later`
+   * lists the partitions that are not finished and must be asked about again, and `hints` counts
+   * what the donor has yet to deliver to the recipient. A reply is *stalled* if it has sent no
+   * copy, and neither of the two has shrunk.
    */
   async *#repairPair(
     donor: PeerId,

@@ -23,14 +23,15 @@ export async function freeze(peer: RunningPeer): Promise<void> {
   peer.mustRun()
   const { storage, clock, options } = peer.run
   await storage.write(withShare([{ type: 'put', key: frozenKey, value: Uint8Array.of(1) }]))
-  // A restart lets the calls under way end. The next run finds that row, and so starts frozen.
+  // The row takes effect at a start, so the peer restarts, after the calls under way have ended.
   if (!peer.run.isFrozen) peer.restart(async () => undefined)
   await peer.restarting
   peer.mustRun()
   if (!peer.run.isFrozen)
     throw new StoreError('ERR_ABORTED', 'Another tab is leaving the old group. Try again.')
-  // This waits a while for the outbox to empty into the replica, where each write gets its final
-  // version. A write that is still in the outbox afterwards is not lost: an export has it too.
+  // Wait a while for the outbox to empty into this peer's replica, where each write gets its final
+  // version. A write that is still in the outbox afterwards is not lost, because the export that
+  // moves the data to the new link includes the outbox.
   const untilMs = clock.monotonicMs() + options.timeoutMs
   while (!peer.outbox.isDelivered && clock.monotonicMs() < untilMs) await pause(clock, pollEveryMs)
 }

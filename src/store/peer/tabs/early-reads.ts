@@ -239,8 +239,9 @@ export class EarlyReads {
 }
 
 /**
- * An early result may be shown, but not edited: newer values may be about to arrive. A `mark` is a
- * barrier number, which the peer echoes once a watch has caught up with the tab's writes. Barriers
- * count from 1, so 0 confirms none.
+ * The state of a watch's early result. It may be shown, but not edited, because newer values may be
+ * about to arrive. `mark` tells which of the tab's writes the watch has caught up with: the tab
+ * sends numbered barriers after its writes, and the peer echoes them. Those count from 1, so 0
+ * confirms none.
  */
 const earlyState = { isKnown: true, isEditable: false, mark: 0 } as const

@@ -51,14 +51,14 @@ export interface Candidate {
   readonly clock: Clock
   readonly random: Random
   /**
-   * A *fingerprint* is a hash of the options on which tabs must agree, with one for each secret.
-   * Tabs share a peer only if they have a fingerprint in common. A new invite link changes both
-   * fields.
+   * A *fingerprint* is a hash of a secret and of the options on which tabs must agree. A tab has
+   * one for each of its secrets, and tabs share a peer only if they have one in common. Both fields
+   * change when the group gets a new invite link.
    */
   identity(): { readonly cluster: string; readonly fingerprints: readonly string[] }
-  /** The leader has other options, with this cluster. */
+  /** The leader shares no fingerprint with this tab. `cluster` is the name of its cluster. */
   mismatched(cluster: string): void
-  /** `undefined` where the peer cannot run. */
+  /** Starts the peer in this tab. It is `undefined` for a tab that can only follow. */
   readonly lead: ((term: TermEvents) => Promise<Leader>) | undefined
   /** Called with the route to each new leader, and with `undefined` between two leaders. */
   routeChanged(route: Route | undefined): void
@@ -72,7 +72,7 @@ export interface Candidate {
   failed(error: StoreError): void
   /** This tab cannot use the peer any more. */
   refused(error: StoreError): void
-  /** See {@link Term.ended}. */
+  /** The peer has stopped for all tabs, as after `leave`. See {@link Term.ended}. */
   ended(isForgotten: boolean): void
 }
 
@@ -226,8 +226,8 @@ export class Election {
 
   /** Another tab says that it leads. This tab follows it, if the two have the same options. */
   #onLeaderAnnounced(message: Extract<Announcement, { type: 'leader' }>): void {
-    // Two tabs claim to lead, and the storage has fenced one of them. This tab tries a write, whose
-    // failure would show that it is the one.
+    // This tab leads too, so the storage has fenced one of the two. This tab tries a write: if the
+    // storage refuses it, this tab is the fenced one, and stands by.
     if (this.#term !== undefined) return this.leader?.probeFence()
     this.#silentTicks = 0
     if (!message.fingerprints.some(each => this.#tab.identity().fingerprints.includes(each)))

@@ -29,10 +29,7 @@ import { carrier } from './carrier.ts'
 import type { Tab } from './tab.ts'
 import type { GroupState } from '../../api/group.ts'
 
-/**
- * How soon the leader tab reads a sync state again that it has shown, but its peer has not
- * reported.
- */
+/** How often the leader tab polls a sync state that its peer has not reported (see `sync`). */
 const recheckMs = 250
 
 export class TabLink implements EngineLink {
@@ -90,7 +87,8 @@ export class TabLink implements EngineLink {
   }
 
   /**
-   * Asks the leader to send the events of this name, until one arrives that has no listener here.
+   * Asks the leader to send this tab the events of this name. The subscription ends lazily: when
+   * such an event arrives and this tab has no listener for it any more.
    */
   listen(name: string): void {
     // `storage:forgotten` must also reach tabs that have no leader any more, so each tab emits that
@@ -118,7 +116,9 @@ export class TabLink implements EngineLink {
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab
     const scopes = scopesOf(scope)
-    // A tab that has just become the leader has yet to repeat its open writes to its own peer.
+    // A tab that has just become the leader may have writes that the old leader never answered. Its
+    // own peer does not know of them until the tab has sent them again, so the tab's `'saving'`
+    // overrides the peer's state.
     const asLeader = (state: SyncState): SyncState =>
       tab.sync.state(scopes) === 'saving' ? 'saving' : state
     const read = (): SyncState =>
@@ -149,7 +149,8 @@ export class TabLink implements EngineLink {
         tab.sync.listeners.delete(refresh)
         cancelRecheck?.()
       })
-      // This call is for the time in which this tab leads.
+      // Subscribe to the peer's own reports too. They count only while this tab leads, because a
+      // follower is updated through `tab.sync.listeners` above.
       const tell = async (state: SyncState): Promise<void> => {
         if (tab.direct === undefined) return
         reportedByPeer = state

@@ -17,18 +17,17 @@ const pageRowsMax = 128
 /** The way from one format to the next. It only reads: `migration.ts` does the writing. */
 export interface MigrationStep {
   /**
-   * The rows that the next format has in addition, or in place of those with their keys. Of two
-   * with one key the later counts.
+   * Yields the rows to write for the next format. Each is a new row, or replaces the old row with
+   * its key. If a key is yielded twice, the later row wins.
    */
   convert(storage: Storage): AsyncIterable<ConvertedPage>
   /**
-   * Rows by which `formatOf` knows the earlier format, for a storage that may have lost them.
-   * `description` names its cluster.
+   * Returns writes that restore the meta rows by which a start recognises the earlier format
+   * (`formatOf` in `row-format.ts`). A damaged storage may have lost those rows, and a start after
+   * a crash in the migration needs them. `description` is the encoded description of the cluster.
    */
   marks(description: Uint8Array): readonly StorageOperation[]
-  /**
-   * The changes of meta rows after which `formatOf` finds the next format. They are the last write.
-   */
+  /** Returns the migration's last write, after which `formatOf` reports the next format. */
   end(storage: Storage): Promise<readonly StorageOperation[]>
 }
 
