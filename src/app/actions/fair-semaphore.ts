@@ -18,7 +18,10 @@ import type { Environment } from '../../store/support/environment.ts'
 const globalPermitMs = 1000
 
 export interface Permit {
-  /** Moves the permit to another action name. False if that name is at its limit. */
+  /**
+   * Call when the device's next action has another name. The permit then counts against that name's
+   * limit. Returns false, and changes nothing, if that limit is reached.
+   */
   trySwitchTo(name: string): boolean
 }
 

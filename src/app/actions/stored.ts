@@ -74,11 +74,14 @@ export interface Accepted {
   /** Is set when the plan has been dropped after the answer (`payloads.ts`). */
   readonly isDone?: true
   /**
-   * Is set for an action whose id is far from today's date. A modified client can send an old id
-   * again, after its records have expired. The request ids of an action's updates derive from its
-   * id. An entry may still remember those of the first run, and would skip the new updates as
-   * duplicates. So this `salt` goes into the request ids. In a salted decision that 0.10.0 or
-   * earlier has stored, the action's name is only in this field.
+   * Is set for an action whose id is far from today's date, because that id may have been used
+   * before: a modified client can send an old id again, after the records of its first run have
+   * expired. The request ids of an action's updates derive from the action's id. An entry that
+   * still remembers those of the first run would skip the new updates as duplicates. So `salt` is
+   * mixed into the request ids, which makes them new.
+   *
+   * In a salted decision that 0.10.0 or earlier has stored, the action's name is only in this
+   * field.
    */
   readonly salted?: { readonly name: string; readonly salt: string }
 }
@@ -106,8 +109,8 @@ export const retriesMax = 8
 /** A smaller plan or step result is not worth the requests that would drop it. */
 export const keptPayloadBytesMax = 1024
 /**
- * The reason of an action that a restore has lost. A refusal code of its own would break the apps
- * that switch over all codes, so pages recognise the case by this text.
+ * The reason in the refusal of an action that a restore has lost. A new refusal code would break
+ * the apps that switch over all codes, so pages recognise the case by this text.
  */
 export const lostReason =
   'The server was restored from a backup, and has lost this request. It may be partly done.'

@@ -29,7 +29,10 @@ export interface OrderWorkerDependencies {
   readonly onError: (error: unknown) => void
 }
 
-/** An answer names teams, so it expires if its command was killed before it could delete it. */
+/**
+ * A command deletes its answer when it has read it. If the command is killed first, the answer
+ * expires after this time, because it names the teams of the erased user, and must not stay.
+ */
 const answerTtlMs = 600_000
 
 export class OrderWorker {

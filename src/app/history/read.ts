@@ -62,6 +62,8 @@ export function historyOf<Value>(
   const limit = reader.integer('limit', 100, 1, rangeLimitMax)
   reader.finish()
   const stored = historyRecordsOf(collection.peer as Peer, collection.list)
+  // A few more records than `limit` are read, because `withoutDuplicates` compares each record with
+  // the older ones next to it.
   const range = {
     ...boundsOf(collection.list, id),
     reverse: true,

@@ -1,12 +1,11 @@
 /**
  * Renders the entries of a collection as JSON for HTTP answers. A *row* is one entry of a page or a
- * feed, and *siblings* are an entry's concurrent values.
- *
- * Entries are decoded one at a time, and only their bytes are kept.
+ * feed, and *siblings* are an entry's concurrent values. To save memory, entries are decoded one at
+ * a time, and only the bytes of their JSON are kept.
  *
  * Whoever may write an entry may also store any bytes under its key, and a codec may make anything
- * of them. So a stored value is checked like one that is sent, and if it fails it hides only
- * itself.
+ * of them. So a stored value is checked as strictly as one in a request. If the check fails, only
+ * that value is left out, with an error, and the rest of the answer is still sent.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
@@ -20,7 +19,7 @@ import { notShown, rowBytesMax, tooLargeToShow, type Row } from './rows.ts'
 import { decoded } from './untyped.ts'
 import { decodableWeightOf } from './weights.ts'
 
-/** The rest of a row is for the id and an error. */
+/** A value leaves 32 KiB of its row free, for the entry's id and an error. */
 const valueBytesMax = rowBytesMax - 32 * 1024
 /** A value lies this deep in `conflicts`, as in `title[0].shown.value`. */
 const conflictLevels = 4
@@ -46,7 +45,7 @@ export function shownEntry(
     decodableWeightOf(item.siblings)
     const { value, error, conflicts, issues } = decoded(collection, id, item.siblings)
     shown = { value: value === undefined ? undefined : valueJson(value), error }
-    // If this throws, the value is still shown.
+    // `shown` has the value by now, so it is still shown if rendering the annotations throws.
     let bytesLeft = valueBytesMax - (shown.value?.length ?? 0)
     const annotationJson = (given: object | undefined): Uint8Array | undefined => {
       const json = given && valueJson(given, bytesLeft, jsonDepthMax + conflictLevels)
@@ -139,8 +138,9 @@ interface RawJson {
 function lengthOf(part: unknown): number {
   if (typeof part === 'string')
     return part.length > valueBytesMax ? part.length : JSON.stringify(part).length
-  // In JSON each byte becomes a field of at least six characters, like `"7":0,`. `JSON.stringify`
-  // makes all their names before the limit could stop it.
+  // `JSON.stringify` writes a byte array as an object, with a field of at least six characters for
+  // each byte, like `"7":0,`. It allocates all those names before the replacer sees any, so a large
+  // array must be refused here.
   if (ArrayBuffer.isView(part) && part.byteLength * 6 > valueBytesMax) return Infinity
   return typeof part === 'number' ? String(part).length : 2
 }

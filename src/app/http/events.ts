@@ -52,7 +52,7 @@ function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnT
       mustGrantList(await call.loginAgain(), list)
       checkAtMs = performance.now() + loginCheckMs
     }
-    // A comment keeps proxies from closing a quiet stream.
+    // A line with only a colon is an SSE comment. It keeps proxies from closing a quiet stream.
     if (event === 'quiet') return utf8(':\n\n')
     pendingEvent = undefined
     return event

@@ -5,12 +5,12 @@
 import type { DataType } from '../../store/api/data-types.ts'
 
 /**
- * Applies a patch. A value of the data type `record` always has all its fields, so a field that is
- * removed goes back to its fallback.
+ * Applies a patch. A value of the data type `record`, which is a struct, always has all its fields.
+ * So a field that is removed goes back to its default value (`fallbackOf`).
  */
 export function patched(value: unknown, patch: unknown, type?: DataType<unknown>): unknown {
   if (!isObject(patch)) return patch
-  // In a map, `__proto__` is a name like any other.
+  // The members are kept in a `Map`, so that the name `__proto__` cannot change a prototype.
   const members = new Map<string, unknown>(isObject(value) ? Object.entries(value) : [])
   for (const [name, change] of Object.entries(patch)) {
     const next =
@@ -24,8 +24,9 @@ export function patched(value: unknown, patch: unknown, type?: DataType<unknown>
 }
 
 /**
- * True for a JSON Patch (RFC 6902), like `[{ "op": "remove", "path": "/plan" }]`. `[]` is one too:
- * a client that compares two equal values sends it, and it would replace the entry by `[]`.
+ * True for a JSON Patch (RFC 6902), like `[{ "op": "remove", "path": "/plan" }]`. That is another
+ * format, and must be refused: as a merge patch, the array would replace the whole entry. `[]`
+ * counts too, because a client that compares two equal values sends it.
  */
 export function isJsonPatch(patch: unknown): boolean {
   return (

@@ -13,7 +13,10 @@ import { revisionKey } from './stored.ts'
 
 const retryMs = 2000
 
-/** The revision of the back end that has started last, so that a rollback counts too. */
+/**
+ * Reads the revision of the back end that has started last. After a rollback of the app, that is
+ * the older, lower one.
+ */
 export async function deployedRevision({ peer, signal }: ProposerDependencies): Promise<number> {
   const { texts } = await peer.get(revisionKey, { ...majorityOf(peer).read, signal })
   return Math.max(1, ...texts.map(Number))

@@ -134,9 +134,10 @@ export class Counts {
     const local = this.#localStateOf(account)
     if (!isOverHttp) this.#expect(id, local, bytes)
     this.ledger.add(account, isOverHttp ? Math.max(bytes, 0) : bytes, bytesMax)
-    // With `mayLag`, other owners may have writes that this one lacks. If Ada deletes an entry
-    // through one server, and Ben through another that has not heard of that, both subtract its
-    // size. The count would be too low, so a recount follows when such bytes add up.
+    // `mayLag` says that other owners may have writes that this server lacks. Say that Ada deletes
+    // an entry through one server, and Ben through another that has not heard of her delete. Both
+    // servers subtract its size, and the count is too low. So a recount is requested when such
+    // bytes reach a quarter of the quota.
     if (mayLag && bytes < 0) local.doubtfulFreedBytes -= bytes
     const mayHaveFreedUncounted = isOverHttp && bytes <= 0
     const mayBeFarTooLow = local.doubtfulFreedBytes > bytesMax / 4
@@ -145,8 +146,8 @@ export class Counts {
   }
 
   /**
-   * Called after a refusal. It requests a recount, so that nobody is refused for long by a count
-   * that is too high.
+   * Called when a write was refused because the account is over its quota. It requests a recount,
+   * so that nobody is refused for long by a count that is too high.
    */
   refused(name: AccountName): void {
     if (this.#localStateOf(this.ledger.open(name)).hasChanged)

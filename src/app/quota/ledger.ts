@@ -1,7 +1,8 @@
 /**
- * A write-behind cache of the storage that each team or user (*account*) takes. Validation cannot
- * wait for a read, so each server keeps all accounts in memory, and follows the change feed of
- * their stored rows. It counts its own writes at once, and saves them a moment later.
+ * A write-behind cache of how many bytes each team or user (*account*) stores, for its quota. The
+ * check of a write cannot wait for a read, so each server keeps all accounts in memory, and follows
+ * the change feed of their stored rows. It counts its own writes at once, and saves the counts a
+ * moment later.
  *
  * An account's *row* consists of named *cells* (`stored.ts`). A cell is a last-write-wins pair of a
  * version and a number of bytes. An account's usage is the sum of these cells:
@@ -14,7 +15,8 @@
  * through another. Each server writes a cell of its own, so neither overwrites the other, and the
  * usage is 1,500. The next recount gives `count` a new version, and the two cells no longer count.
  *
- * The cell `bound` has the quota. Pages read only a *summary* with the total and the quota.
+ * The cell `bound` has the quota, and `history` the bytes of the history records, which are not
+ * part of the usage. Pages read only a *summary* with the total and the quota.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -185,10 +187,11 @@ export class Ledger {
       account.name,
       old => (row = withoutObsoleteCells(merged([old ?? {}, localCells])))
     )
-    // This server now forgets two kinds of its own cells. One is a cell of files that has just been
-    // saved: another server may set it to 0, which drops it from the row, and the local copy would
-    // then bring the old count back. The other is its additions to an earlier recount, which no
-    // longer count.
+    // This server now forgets two kinds of its own cells:
+    // - A `/USER` cell that has just been saved. Another server may later set it to 0, which drops
+    //   it from the row. If this server still had its copy, its next save would bring the old count
+    //   back.
+    // - A `+VERSION/SERVER` cell of an earlier recount, which no longer counts.
     const remainingCells = Object.entries(account.localCells).filter(([name, cell]) =>
       isFilesCell(name) ? cell !== localCells[name] : !isOutdated(account.row, name)
     )

@@ -39,9 +39,9 @@ export class PageSession {
   readonly #memory: LoginMemory
   readonly #mutex = new Mutex()
   /**
-   * The open session. When its login ends, it stays open but is not shown. The app may be between
-   * two calls that belong together, as when it adds a photo and then sends the action that needs
-   * it.
+   * The open session. When the server ends its login, it stays open, although the view no longer
+   * has it. Closing it could cut the app off between two calls that belong together, as when it
+   * adds a photo and then sends the action that needs that photo.
    */
   #session: Session | undefined
   #loginSubscription: AbortController | undefined
@@ -58,7 +58,8 @@ export class PageSession {
       error: undefined,
       refresh: this.#refresh
     })
-    // The first call comes at once, and opens the session.
+    // `subscribe` calls this listener at once, which opens the first session. A later change is
+    // ignored while a session of the same user is open, because that session reports it itself.
     this.#memory.changes.subscribe(change => {
       const { login } = this.#memory.read()
       const isFollowed = this.#session !== undefined && !this.#isOfOtherUser(this.#session)

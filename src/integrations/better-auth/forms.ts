@@ -1,4 +1,7 @@
-/** Lets a form without a script call Better Auth, with the protections that its own client has. */
+/**
+ * Lets a plain HTML form, on a page without JavaScript, call Better Auth. The server passes the
+ * form to the HTTP handler of Better Auth, so that its rate limits apply, and checks the origin.
+ */
 /// <reference types="node" preserve="true" />
 import type { IncomingHttpHeaders } from 'node:http'
 import { fromNodeHeaders } from 'better-auth/node'
@@ -42,7 +45,8 @@ export async function submitForm(
   if (origin === undefined)
     throw new StoreError('ERR_OPTIONS', "submitForm needs Better Auth's option baseURL, as a text.")
   const sent = headers instanceof Headers ? new Headers(headers) : fromNodeHeaders(headers)
-  // Under `Referrer-Policy: no-referrer`, a browser hides the origin of a form.
+  // Under `Referrer-Policy: no-referrer`, a browser sends `Origin: null` even for the app's own
+  // form. `Sec-Fetch-Site` then tells that the form is the app's.
   const isHidden = sent.get('origin') === 'null' && sent.get('sec-fetch-site') === 'same-origin'
   if (sent.get('origin') !== origin && !isHidden)
     return {

@@ -24,9 +24,10 @@ const lingerMs = 1000
 const sendingMsMax = 10_000
 
 /**
- * A key that nobody writes, for `hasSentAll`. The sync state of the whole peer turns to `'refused'`
- * when any call has failed, and then hides whether the peer's data has reached a server. No call
- * can have failed for this key, so its state tells only that.
+ * A key that nobody writes, by which `hasSentAll` asks whether the peer's stored data has reached a
+ * server. The sync state of the whole peer cannot tell that, because any failed call turns it to
+ * `'refused'`. The sync state of one key reflects only the failed calls for that key, and this key
+ * has none.
  */
 const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
 
@@ -122,7 +123,8 @@ async function stopWhenSent(
     // An edit that is `'saving'` is on no disk yet, as while the engine is still being downloaded.
     if (peer.sync().snapshot() === 'saving') continue
     const isAlone = join === undefined && peer.members().length <= 1
-    // Writes on a disk can wait for the next run: if nobody could take them, or the time is up.
+    // Writes that are on a disk can be sent by the next run. They are left to that run if there is
+    // no other peer to send them to, or if `sendingMsMax` is over.
     const maySendLater = storage !== 'memory' && (isAlone || unusedMs >= sendingMsMax)
     const mayStop = maySendLater || (await hasSentAll(peer).catch(() => false))
     if (mayStop && !signal.aborted) return peer.stop()

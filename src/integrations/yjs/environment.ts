@@ -1,6 +1,9 @@
 /**
- * The injected environment of a document's sync: time, randomness and sizes. Tests bring their own,
- * so that a seed decides a run and short runs compact.
+ * The time, randomness and sizes that the sync of a Yjs document depends on. Tests inject their
+ * own, so that a seed decides a run, and so that even a short run reaches a compaction.
+ *
+ * A document's edits are stored as the *items* of a list, its *log*. A *record* is one update in
+ * that log, which takes several items if it is large. A *compaction* merges many records into one.
  */
 
 export interface DocEnvironment {

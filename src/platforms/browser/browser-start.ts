@@ -43,7 +43,7 @@ async function memberWithMailboxes(scripts: Scripts): ReturnType<Engine.LoadMemb
 
 export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts): Promise<Peer> {
   checkBrowser()
-  // Every browser says true or false. jsdom says nothing, and a peer in memory works there.
+  // jsdom has no `isSecureContext`, and is let through, because a peer in memory works there.
   if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
     throw new StoreError(
       'ERR_INSECURE_CONTEXT',
@@ -56,7 +56,9 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
   const loadMember: Engine.LoadMember = () =>
     (checked.mailbox ? memberWithMailboxes(scripts) : scripts.member()).catch(notLoaded)
   const loadEngine = async (): Promise<typeof Engine> => {
-    // Only a peer that gets in by a ticket may be a client, which does without the member's script.
+    // The code that stores replicas is a script of its own. A peer that is admitted by a ticket may
+    // turn out to be a client, which never needs that script. Any other peer is a member, so it
+    // fetches that script at once, together with the engine.
     const isMember = checked.authorities.length === 0 || checked.secrets.length > 0
     const [loaded] = await Promise.all([
       scripts.engine().catch(notLoaded),

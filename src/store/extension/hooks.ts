@@ -35,17 +35,17 @@ export interface PeerHooks extends WriteCheck, UserLimit {
    */
   awaitBackup?: (priority?: BackupPriority) => Promise<void>
   /**
-   * Announces work whose steps each await the backup, one after the other. The backup usually holds
-   * a segment back for a moment, so that later commits share its upload. That would delay every
-   * such step. So until the returned function is called, the backup holds back no segment that
-   * somebody waits for.
+   * Call before work whose steps each await the backup, one after the other. The backup usually
+   * holds a segment back for a moment, so that later commits share its upload, which would delay
+   * every such step. So until the returned function is called, a segment that somebody waits for is
+   * uploaded without that delay.
    */
   beginBackupBacklog?: () => (() => void) | undefined
 }
 
 /**
- * A user waits for foreground work. Background work can wait a little longer, for the segment that
- * is due anyway.
+ * `'foreground'` is for work that a user is waiting for. `'background'` work can wait a little
+ * longer, until the next segment is uploaded anyway.
  */
 export type BackupPriority = 'foreground' | 'background'
 

@@ -83,8 +83,9 @@ export function holds(
 }
 
 /**
- * Changes the sum of a partition whose entries are not in memory; returns the change in the entry
- * count.
+ * Updates the sum and the count of `root` alone, for a partition whose entries are not in memory.
+ * `before` and `after` are the entry's old and new hash, or `undefined` where there is no entry.
+ * Returns the change in the entry count.
  */
 export function addDifference(
   root: TrieNode,
@@ -242,8 +243,8 @@ function visitAll(node: TrieNode, visitor: TrieVisitor): boolean {
 }
 
 /**
- * Visits the entries below a node: all, or those below a prefix that is deeper than the node. False
- * when the visitor stopped it.
+ * Visits the entries below a node. With `below`, it visits only those whose position has `prefix`
+ * as its first `depth` bits. Returns false if the visitor has stopped the walk.
  */
 export function visitBelow(
   node: TrieNode,
@@ -256,7 +257,7 @@ export function visitBelow(
   )
 }
 
-/** The Merkle hash of those entries of a leaf that are below a prefix. */
+/** The Merkle hash of a leaf's entries whose position has `prefix` as its first `depth` bits. */
 export function hashBelow({ entries, count }: TrieNode, depth: number, prefix: number): MerkleHash {
   const sum = { high: 0, low: 0, count: 0 }
   for (let at = 0; at < count * wordsPerEntry; at += wordsPerEntry) {

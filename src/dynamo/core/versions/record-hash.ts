@@ -1,11 +1,12 @@
 /**
- * The hash of a record: 64 bits over its context, and the dot, size and CRC-32 of each sibling.
- * Replicas are compared by it. It reads no value: the CRC is the end of the request id.
+ * The hash of a record, by which replicas are compared: 64 bits over its context, and the dot, size
+ * and CRC-32 of each sibling. Every replica computes it for every write, so it neither encodes the
+ * record nor reads a value. It takes a value's CRC from the sibling's request id, which ends with
+ * it.
  *
  * Like the hashes of a Merkle trie (`merkle-trie.ts`), it makes an accidental collision unlikely,
- * but a member that chooses its dots can cause one. Every replica computes it for every write, so
- * it is made without encoding the record. `dynamo/protocol/machine/lying-members.md` says what a
- * collision can do.
+ * but a member that chooses its dots can cause one. `dynamo/protocol/machine/lying-members.md` says
+ * what a collision can do.
  */
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'

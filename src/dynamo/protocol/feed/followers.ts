@@ -35,9 +35,10 @@ export class Followers extends Machine<FollowerDependencies> {
   }
 
   /**
-   * Hands a page that an owner has pushed to the followers of that owner. The page has the changes
-   * of the last `span` versions up to `version`. `state` names the list's state after them. An
-   * owner that ends the lease sends no `state`.
+   * Hands a page that an owner has pushed to the followers that subscribe at that owner. The page
+   * has the changes of the last `span` versions up to `version`. `state` names the list's state
+   * after them, and `check` is a hash by which a follower verifies its copy. An owner that ends the
+   * lease sends no `state`.
    */
   pushed(
     from: PeerId,
@@ -74,8 +75,8 @@ export class Followers extends Machine<FollowerDependencies> {
 
   /**
    * Ends a lease. The message takes the same *lane* (send queue) as the followers' other requests,
-   * so they keep their order. Otherwise it could arrive after a later request, and end the new
-   * lease that this one has begun.
+   * so they keep their order. On another lane, a later request for a new lease could overtake it,
+   * and this message would then end that new lease.
    */
   #endLease(owner: PeerId, list: Uint8Array): void {
     this.io.send(

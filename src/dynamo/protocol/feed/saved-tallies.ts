@@ -24,7 +24,7 @@ export interface SavedTally extends Totals {
   readonly room: number
 }
 
-/** A shorter list is counted by a single scan. */
+/** The tally of a shorter list is not saved, because one page of a scan computes it again. */
 export const savedItemsMin: number = scanPageRows
 /** Bounds the size of a partition's hash row. The longest lists of the partition are saved. */
 const savedListsMax = 64
@@ -49,7 +49,9 @@ export function encodeTallies(tallies: readonly SavedTally[]): Uint8Array {
   return trailerCodec.encode({ tallies: longestFirst.slice(0, savedListsMax) })
 }
 
-/** A trailer that cannot be decoded has no tallies, so its lists are counted. */
+/**
+ * Returns the saved tallies. A trailer that cannot be decoded gives none, so its lists are scanned.
+ */
 export function savedTalliesIn({
   isComplete,
   rows

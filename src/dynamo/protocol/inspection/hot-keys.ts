@@ -1,8 +1,11 @@
 /**
- * The most requested keys of the last one to two minutes, in bounded memory (Misra and Gries 1982).
+ * Finds the most requested keys of the last one to two minutes, in bounded memory, by the algorithm
+ * of Misra and Gries (1982). There is one table for the current minute, and one for the previous.
  *
- * A request costs one map lookup, amortized. A count is never too high, and too low by at most one
- * in `hotKeysMax` of all counts.
+ * A table has at most `hotKeysMax` keys. A request raises its key's `score`. If the key is new and
+ * the table is full, every score is lowered instead, and the keys that reach 0 are dropped. So a
+ * request costs one map lookup, amortized. A count is never too high, and is too low by at most the
+ * sum of all counts divided by `hotKeysMax`.
  *
  * A list lies in one partition, so it can be hot although none of its items is. A request for an
  * item therefore counts for its list too.
@@ -41,7 +44,7 @@ export class HotKeys {
     if (isConflict) tally.conflicts += 1
   }
 
-  /** Requests a minute, rounded up. */
+  /** Returns the requests per minute of each key in the tables, rounded up. */
   rates(nowMs: number): readonly KeyStats[] {
     this.#rotateIfDue(nowMs)
     const minutes = this.#previous.size === 0 ? 1 : 1 + (nowMs - this.#minuteStartMs) / minuteMs

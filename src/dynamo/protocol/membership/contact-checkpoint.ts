@@ -27,8 +27,9 @@ export const checkpointRow = rowCodec('a note of contacts', {
 
 /** All times in it are cluster times (`cluster-time.ts`), in milliseconds. */
 export interface ContactCheckpoint {
+  /** The cluster time when the checkpoint was written. */
   readonly timeMs: number
-  /** The part of `timeMs` that this peer has counted itself. */
+  /** The part of `timeMs` that this peer has counted itself, and not adopted from other members. */
   readonly countedMs: number
   /** This peer knows all deletes of its keys up to this time. */
   readonly knownMs: number

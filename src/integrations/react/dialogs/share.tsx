@@ -27,7 +27,8 @@ export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): Re
     return (
       <Replace group={group} peer={peer} onClose={onClose} onDone={() => setStep('replaced')} />
     )
-  // The group has gone on under a link that this device lacks, so its own links lead nowhere.
+  // Somebody has replaced the group's link, and this device has not got the new one. The links that
+  // it could show no longer work.
   if (isWithdrawn && step === 'sharing')
     return (
       <Dialog key='withdrawn' title={words.linkWithdrawn} onClose={onClose}>

@@ -19,10 +19,12 @@ import { appNames } from './layout.ts'
 const stagingPrefix = '.restoring-'
 
 /**
- * Lets `write` fill a hidden staging folder, and then moves its files into `folder`. The manifest
- * `app.json` moves first, and the store last. If the restore is killed in between, the folder has a
- * manifest and no store. That looks like a lost volume, on which an app does not start. A file that
- * the folder has already stays, such as an upload on another disk.
+ * Lets `write` fill a hidden staging folder, and then moves its files into `folder`. A file that
+ * `folder` has already is not overwritten, such as an upload on another disk.
+ *
+ * The manifest (`appNames.label`) moves first, and the backup of the store (`appNames.restored`)
+ * last. If the restore is killed in between, the folder has a manifest and no store. An app takes
+ * that for a lost volume, and refuses to start.
  */
 export async function fillFolder(
   folder: string,

@@ -1,6 +1,7 @@
 /**
- * Reads and writes of many keys in one request of a command. A connection for each key would take
- * most of the time of an import.
+ * Reads and writes many keys in one request on the *control socket*, by which the command line
+ * talks to a running peer. With a connection for each key, an import would spend most of its time
+ * connecting.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
@@ -43,8 +44,8 @@ interface BulkPeer extends BulkHints {
 /** The reads that run at once. The app's own requests wait behind no more than these. */
 const readsAtOnce = 64
 /**
- * The writes that run at once. More would outlive V8's young generation, and cost a full garbage
- * collection.
+ * The writes that run at once. With more, each would take so long that its objects outlived V8's
+ * young generation, and only a full garbage collection could free them.
  */
 const writesAtOnce = 64
 const backpressure = { backlogMin: 2048, pollMs: 250, pollsMax: 20 } as const

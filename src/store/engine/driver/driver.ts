@@ -150,8 +150,8 @@ export class Driver {
   }
 
   /**
-   * Handles a frame from another peer. Copies the borrowed bytes, because records keep views of
-   * them. Throws if they are malformed.
+   * Handles a frame from another peer, and throws if it is malformed. The bytes are valid only
+   * during this call, and decoded records keep views of them, so they are copied first.
    */
   frame(from: PeerId, frame: Uint8Array): void {
     const read = this.#dependencies.inspection?.readMessage ?? readMessage

@@ -40,8 +40,8 @@ export class PeerEventEmitter {
     const { once, signal } = checkListening(name, listener, options)
     if (signal?.aborted === true) return
     const listeners = this.#listeners.get(name) ?? new Map<AnyListener, Registration>()
-    // A listener that is added twice takes the new options, and is still the one that a dispatch
-    // under way has found.
+    // A listener that is added twice takes the new options, but keeps its `identity`. So a dispatch
+    // that is under way does not take it for removed, and still calls it.
     const identity = listeners.get(listener as AnyListener)?.identity ?? Symbol(name)
     this.removeEventListener(name, listener)
     this.#listeners.set(name, listeners)
@@ -107,7 +107,10 @@ export class PeerEventEmitter {
   }
 }
 
-/** Node.js adds options under symbols, for example in `events.once`. */
+/**
+ * Drops the options that Node.js adds under symbols, for example in `events.once`, so that only the
+ * named ones are checked.
+ */
 function namedOptions(options: unknown): unknown {
   if (typeof options === 'boolean') return undefined
   try {

@@ -1,11 +1,15 @@
 /**
- * An upper bound on the time since this replica last had all writes of a majority. A server that is
- * cut off from the majority serves its clients only up to a certain age (`island-mode.ts`).
+ * The *age* of a replica: an upper bound on the time since it last had all writes of a majority. A
+ * server that is cut off from the majority serves its clients only up to a certain age
+ * (`island-mode.ts`). So the age must never come out too low, whatever happens to the clocks.
  *
- * The age grows by the monotonic clock, and by each forward jump of the wall clock, which may be a
- * suspension or the time between two runs. So setting the clock back gains nothing. A run that starts
- * with a clock behind that of the last run cannot tell how long the machine was off. Its age is
- * unknown until the clock is set.
+ * It grows with the monotonic clock. That clock may miss a suspension, and misses the time between
+ * two runs, so a forward jump of the wall clock is added too. Setting the wall clock back does not
+ * lower the age.
+ *
+ * If a run starts with a wall clock that is behind the time that the last run has stored, it cannot
+ * tell how long the machine was off. The age is then unknown, until the clock is corrected or the
+ * replica has caught up.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
@@ -14,7 +18,10 @@ import { rowCodec, uint } from '../../../dynamo/protocol/wire/fields.ts'
 export const replicaAgeKey: Uint8Array = metaKey('replica-age/1')
 const ageRow = rowCodec('the age of a replica', { ageMs: uint(1), wallMs: uint(2) })
 
-/** A hardware clock counts whole seconds, and drifts from the system's. */
+/**
+ * How far the wall clock may be behind the stored time, and still be trusted. After a reboot it
+ * comes from the hardware clock, which counts whole seconds, and drifts from the system's.
+ */
 const toleranceMs = 10_000
 
 export class ReplicaAge {

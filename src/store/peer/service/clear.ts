@@ -30,7 +30,7 @@ export type BeforeDeletes = (page: ClearedPage) => Promise<void>
 /** What the calling tab does with each page. */
 export interface PageHooks {
   readonly before?: BeforeDeletes | undefined
-  /** Only gets to see the page. The clear goes on without it, if its tab hangs or closes. */
+  /** Is told of each page, but is not awaited, so the clear goes on if the tab hangs or closes. */
   readonly onPage?: (page: ClearedPage) => void
 }
 

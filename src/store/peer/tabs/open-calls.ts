@@ -76,8 +76,8 @@ interface OpenCall extends PromiseWithResolvers<unknown> {
   /** True if a leader went away after it had got the call. */
   hasLostLeader?: boolean
   /**
-   * The wall time of the first attempt. A question of a leader moves it up, unless the call is too
-   * old already (`#isTooOld`).
+   * The wall time by which `#isTooOld` judges the call. It is that of the first attempt, and is
+   * renewed whenever the caller answers a leader's question in time (`#writeAdvanced`).
    */
   sentMs?: number
   /** The monotonic time of the leader's last question, plus `commitMs`. */
@@ -165,8 +165,9 @@ export class OpenCalls {
     for (const call of this.#calls) call.hasLostLeader = call.attempts > 0
     const calls = [...this.#calls]
     const repeated = calls.filter(call => call.hasLostLeader && mayHaveWritten(call))
-    // Watches wait for the repeated writes. Say that a watch has shown an edit, and its leader went
-    // before it had stored the edit. The next leader's first state would take it off the screen.
+    // Watches are sent only after the repeated writes have settled. Say that Ada's watch already
+    // shows her edit, and the leader closes before it has stored that edit. If the new leader got
+    // the watch first, its first result would lack the edit, which would vanish from her screen.
     const watches = calls.filter(
       call => repeated.length > 0 && call.hasLostLeader && call.options.showsWrites
     )
@@ -245,8 +246,8 @@ export class OpenCalls {
 
   /** A leader has asked for a part of the write, and has got it. */
   #writeAdvanced(call: OpenCall): void {
-    // If this tab was frozen for long, the question itself may have waited for hours. It then does
-    // not make the write young again.
+    // If this tab was frozen, the question itself may be hours old, and proves no recent progress.
+    // So a call that is too old already stays too old.
     if (!this.#isTooOld(call)) call.sentMs = this.#clock.wallMs()
     if (call.options.timeoutMs === undefined) call.waitedMs = 0
     call.progressMs = this.#clock.monotonicMs() + (call.options.commitMs ?? 0)

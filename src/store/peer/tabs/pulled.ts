@@ -22,6 +22,8 @@ export function pulled<Item>(
 ): AsyncIterableIterator<Item> {
   async function* read(over: AbortSignal): AsyncGenerator<Item, undefined, undefined> {
     const slot: Item[] = []
+    // Each side waits for the other: the producer for `wanted`, which the reader resolves when it
+    // finds the slot empty, and the reader for `wake`, which a push or the end calls.
     let wanted = Promise.withResolvers<void>()
     let wake = (): void => undefined
     const producer = { isDone: false }

@@ -1,7 +1,10 @@
 /**
- * A member's side of forwarding (`forwarding-network.ts`): each client is connected to one server,
- * its *gateway*, which passes its messages on in *envelopes*. A member is the gateway of its own
- * clients, and serves the clients of other gateways.
+ * A member's side of forwarding (`forwarding-network.ts`). Each client is connected to one server,
+ * its *gateway*, which passes its messages on in *envelopes*. So a member has two jobs:
+ *
+ * - `gateway` forwards between the clients that are connected here and the other members.
+ * - `clients` has the clients of other gateways, and makes them look directly connected to this
+ *   member's protocol.
  */
 import { ForwardedClients } from './forwarded-clients.ts'
 import { Gateway } from './gateway.ts'
@@ -15,6 +18,7 @@ export function memberRole(dependencies: ForwardingDependencies): ForwardingRole
     handlers: {
       ...handlers,
       connected: peer => {
+        // A direct connection replaces any route to this peer through a gateway.
         clients.close(peer)
         handlers.connected(peer)
       },
@@ -22,7 +26,8 @@ export function memberRole(dependencies: ForwardingDependencies): ForwardingRole
         const wasClient = ringPeer.view.get(peer) === undefined
         gateway.disconnected(peer, wasClient)
         if (!wasClient) clients.gatewayGone(peer)
-        // A client that has come back through a gateway is still there.
+        // A client that has lost its direct connection may have a route through another gateway by
+        // now. The protocol is then not told of the loss.
         if (!clients.has(peer)) handlers.disconnected(peer)
       }
     },
