@@ -14,10 +14,9 @@ export type StorageOperation =
       readonly key: Uint8Array
       readonly value: Uint8Array
       /**
-       * A storage keeps some space in *reserve*, for urgent writes while it is full. It should
-       * still take this put's batch until this share of the reserve is used up. The share is 1 for
-       * the delete of a key, which is a put of a tombstone, and for what the peer needs to go on
-       * running.
+       * A storage keeps some space in *reserve*, for urgent writes while it is full, such as the
+       * tombstone of a deleted key. It should still take this batch until this share of the
+       * reserve, from 0 to 1, is used up. The share is 1 for what the peer needs to go on running.
        */
       readonly reserveShare?: number
     }
