@@ -34,9 +34,11 @@ export class Discovery {
 
   poll(): void {
     const { view } = this.#dependencies
-    // A back end follows a user's list as soon as it writes to it. But another back end may write
-    // the first row of that list and then crash, most likely during a deploy. Only a poll finds
-    // that list, so that its row is checked.
+    // The targets that must be polled for are users' private lists. A back end follows such a list
+    // as soon as it writes a row to it. But back end A may write the first row of Ada's list and
+    // then crash. Back end B learns of that list, and checks its row, only by a poll. Such a crash
+    // is most likely during a deploy, which is just after B's start, so these polls get ever
+    // slower.
     if (view.listTargets !== undefined) this.#poll(() => this.#findTargets(), 'ever slower')
     if (view.listSubscopes !== undefined)
       this.#poll(() => this.#findSubscopes(), view.followsSubscopes ? 'steady' : 'ever slower')

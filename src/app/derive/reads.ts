@@ -54,8 +54,9 @@ export class Reads {
   }
 
   /**
-   * The read quorum `r` for the read within an update. While reads are degraded, it is `undefined`,
-   * which means the default quorum, and asking for it counts as a degraded read.
+   * The quorum `r` to pass to an `update`, which reads the row by itself before it writes. Normally
+   * that is all owners. While reads are degraded it is `undefined`, which means the default quorum.
+   * The getter then raises `degradedCount`, because that update may read a stale value.
    */
   get quorum(): number | undefined {
     if (!this.isDegraded) return this.#allOwners().r
@@ -122,7 +123,8 @@ export class Reads {
       try {
         return fromOwners(await read(this.#allOwners()))
       } catch (error) {
-        // A read that needs only one owner cannot do with fewer.
+        // Without `r`, the read has needed only one owner. A degraded read would need that owner
+        // too, so the error is passed on.
         if (!isOutage(error) || this.#allOwners().r === undefined) throw error
         this.#degradeUntil(read)
       }
@@ -156,8 +158,9 @@ export class Reads {
 }
 
 /**
- * Throws for a result from the peer's cache, which could bring back a row that another back end has
- * deleted.
+ * Throws if no owner has answered, and the result is from this peer's cache (`'kept'`). The cache
+ * may have an entry that another back end has since deleted, and the view would write its row
+ * again.
  */
 function fromOwners<Result extends { readonly from?: Source }>(result: Result): Result {
   if (result.from !== 'kept') return result

@@ -60,7 +60,11 @@ function refusalOf(fault: JsonFault, place: string): StoreError {
   return new StoreError('ERR_VALUE_NOT_SERIALIZABLE', `${why} Send it as a text, in double quotes.`)
 }
 
-/** A lenient decoder replaces the first bad byte, so the body and its text differ from there on. */
+/**
+ * Finds the line and column of the first byte that is not valid UTF-8. A lenient decoder puts
+ * U+FFFD in its place. So the body is decoded and encoded again, and the first difference from the
+ * original shows the place.
+ */
 function placeOfBadByte(body: Uint8Array): string {
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
   const sameBytes = utf8(decoder.decode(body)).findIndex((byte, index) => byte !== body[index])
@@ -68,6 +72,7 @@ function placeOfBadByte(body: Uint8Array): string {
   return placeOf(before, before.length)
 }
 
+/** The error for a body that other code, such as a body parser, has already consumed. */
 export function readBefore(): StoreError {
   return new StoreError(
     'ERR_INTERNAL',
@@ -87,8 +92,8 @@ async function readAll(
     hasTimedOut = true
     giveUp()
   }, timeoutMs)
-  // The parts are not kept, because a client that sends a byte at a time would cost an object for
-  // each.
+  // The chunks are copied into one buffer, which at least doubles when it is full. An array of
+  // chunks would cost an object for each byte if a client sent one byte at a time.
   let buffer: Uint8Array = new Uint8Array()
   let bytes = 0
   try {

@@ -13,8 +13,8 @@ import { HttpError } from './failures.ts'
 /** The most weight that all writes under way may together keep decoded. */
 export const weightAtOnceMax: number = 1024 * 1024
 /**
- * The highest weight of all concurrent values (*siblings*) of one entry together. No single value
- * is as heavy.
+ * The limit on the total weight of one entry's concurrent values (*siblings*). A single value of
+ * the largest allowed size stays below it, so only an entry with several values can exceed it.
  */
 const entryWeightMax = 1.5 * 1024 * 1024
 

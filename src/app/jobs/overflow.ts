@@ -20,9 +20,11 @@ import { groupOf, isChange, queueOf } from './stored.ts'
 interface OverflowDependencies {
   /** The most change events of one collection that are kept in memory. */
   readonly changesMax: number
+  /** How many change events of the collection are in memory now. */
   changesIn(group: string): number
   isMine(item: string): boolean
   add(item: string): void
+  /** The strands in this back end's memory that belong to the shards of other back ends. */
   strandsOfOthers(): readonly Strand[]
   /** Takes a strand out of memory. Returns false, and keeps it, if the strand is running. */
   release(strand: Strand): boolean
@@ -41,6 +43,7 @@ const scanOf = (item: string): string => `${groupOf(item)}:${queueOf(item)}`
 
 export class Overflow {
   readonly #dependencies: OverflowDependencies
+  /** The unfinished scans. Each is a strand, which calls `#readPage` until it is removed. */
   readonly #scans: Strands
   readonly #cursors = new Map<string, KeyPart>()
   /** The scans that must begin again, because a change was left out of memory since they began. */
@@ -58,8 +61,9 @@ export class Overflow {
   }
 
   /**
-   * Takes a change into memory, or notes the scan that will find it later. The changes of other
-   * back ends' shards get at most half of the limit.
+   * Takes a change into memory, or notes the scan that will find it later. A change that is another
+   * back end's to run is taken only while less than half of the limit is in use, so that the rest
+   * stays free for this back end's own changes.
    */
   offer(item: string): void {
     const count = this.#dependencies.changesIn(groupOf(item))
@@ -118,6 +122,7 @@ export class Overflow {
       Math.ceil(0.9 * this.#dependencies.changesMax) - this.#dependencies.changesIn(group)
     if (capacity <= 0 && this.#mayHaveLostShards) this.#releaseLostStrands()
     if (capacity <= 0) return pollMs
+    // A scan without a cursor is at its beginning, and so will find all that was left out so far.
     if (!this.#cursors.has(scan)) this.#scansToRepeat.delete(scan)
     const { entries, next } = await this.#dependencies.range(list, {
       from: this.#cursors.get(scan) ?? `${group}:`,

@@ -26,7 +26,7 @@ export function limitsOf(
   const reader = new OptionReader(`model.${where}`, given, ['add', 'edit', 'delete', 'if'])
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
   const type = options?.of as DataType<unknown> | undefined
-  // Only a record type has `fallbackOf`.
+  // Only the data type `record()` has named fields, and it is the only one with `fallbackOf`.
   const typeFields =
     type?.fallbackOf === undefined ? undefined : Object.keys(defaultsOf(type) as object)
   const fieldsOf = (verb: string): FieldSet | undefined => {
@@ -49,6 +49,7 @@ export function limitsOf(
   const edit = fieldsOf('edit')
   const mayDelete = reader.boolean('delete', false)
   const condition = reader.get('if') as Limits['if']
+  // A collection without `options` holds shared text, which is Yjs documents.
   if (options === undefined)
     problem("the server cannot read shared text, so give the role 'read', 'own' or 'write'")
   if (condition !== undefined && typeof condition !== 'function') problem('if must be a function')

@@ -11,7 +11,10 @@
  */
 import { isSameData } from '../../store/support/same-data.ts'
 
-/** An edit past these limits begins a step, which is always safe. */
+/**
+ * These limits bound the memory of the steps. An edit past them begins a new step, which is always
+ * safe, because it only means that fewer edits are coalesced.
+ */
 const limits = { valuesMax: 256, bytesMax: 8 * 1024 * 1024, entriesMax: 4096 } as const
 
 export interface StepEdit {
@@ -36,6 +39,8 @@ export class EditSteps {
       this.#bytes = bytes
     }
     const values = this.#values.get(entry) ?? []
+    // `last` holds the value that this edit replaces. If the page does not know that value, it is
+    // taken to be the result of the page's previous edit. Without such an edit, `last` is empty.
     const last = known === undefined ? values.slice(-1) : [known.before]
     // `values` has the step's first value and each later one. The edit continues the step if it
     // replaces the step's last value, and `if` allows it from every value of the step. A step with

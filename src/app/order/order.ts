@@ -275,8 +275,9 @@ function compare(a: string, b: string): number {
 }
 
 /**
- * A collection with a codec has no data type to vouch for its places, so one may be missing or of
- * any form.
+ * Reads an item's place, and treats a missing or malformed one as never placed. The data type
+ * `place()` always gives a valid place, but a collection with a codec, such as plain JSON, may hold
+ * anything in that field.
  */
 function placeOf(item: Placed): Place {
   const given: unknown = 'place' in item ? item.place : Reflect.get(Object(item.value), 'place')

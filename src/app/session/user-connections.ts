@@ -15,8 +15,9 @@ import type { Peer } from '../../store/api/peer.ts'
 const users = new WeakMap<TicketTerms, string | undefined>()
 
 /**
- * One peer may have several session handlers, each with its own limit. A ticket does not say which
- * of them has signed it, so the highest limit counts.
+ * Sets the limit on the server's peer. A *session handler* is the HTTP handler that issues tickets
+ * to users. One peer may have several, each with its own limit. A ticket does not say which handler
+ * has issued it, so the highest limit counts.
  */
 export function limitUserConnections(peer: Peer, connectionsMax: number): void {
   const hooks = hooksOf(peer)
@@ -26,7 +27,8 @@ export function limitUserConnections(peer: Peer, connectionsMax: number): void {
 
 function userOf(terms: TicketTerms): string | undefined {
   if (!users.has(terms)) {
-    // The grant for the answers to a user's actions has her name.
+    // A ticket has no field for its user. But each device has a grant to read the server's answers
+    // to its actions, and that grant's prefix ends with the `sender`, which is `user:peerId`.
     const answers = answersList('')
     const prefixes = terms.grants.map(({ prefix }) => textOf(prefix) ?? '')
     const sender = prefixes.findLast(prefix => prefix.startsWith(answers))?.slice(answers.length)

@@ -1,13 +1,14 @@
 /**
- * Remembers the fields of an app's models in the store, so that a server can tell a dropped field
- * from one of the next deploy. Ben adds a job offline, and that evening a deploy drops `colour`.
- * His write still has that field. A server normally *defers* a write with an unknown field, which
- * has the device retry until a newer model is deployed. But Ben's write must not wait for a model
- * that will never come.
+ * Stores the names of all fields that an app's models have ever had. A server needs them when a
+ * write has a field that its own model lacks. That field may come from a newer model, which has not
+ * reached this server yet. The server then *defers* the write: the device retries until that model
+ * is deployed. But the field may also have been dropped. Say that Ben edits `colour` offline, and
+ * that evening a deploy drops that field. His write must not wait for a model that will never come.
  *
- * After a rollback, the fields of the later model look dropped too. A value that is written to one
- * of them takes effect when that model is deployed again. So the memory also says which roles that
- * model kept from setting or editing each field, and those limits still apply.
+ * After a rollback to an older model, the fields of the newer model look dropped too. A value that
+ * is written to one of them takes effect when the newer model is deployed again. Ben could use that
+ * to set a field that his role may not set. So each field is stored with the roles that may not set
+ * or edit it, and those limits still apply after the field is dropped.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { DataType } from '../../store/api/data-types.ts'

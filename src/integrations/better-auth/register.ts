@@ -129,7 +129,9 @@ export class Register {
   }
 
   /**
-   * Reads the row with a higher ballot. A change in flight either takes effect now, or must retry.
+   * Reads the row, and *fences* any change that is under way: if a proposer has begun a round, this
+   * runs one with a higher ballot. That change then either is part of the result, or is outbid and
+   * must start again. So it cannot take effect later without running its `Change` again.
    */
   fence(): Promise<Stored | undefined> {
     // This bypasses the mutex. Two changes in this process may each hold the mutex of their own row
@@ -139,9 +141,11 @@ export class Register {
   }
 
   /**
-   * Implements `fence`. `author` is an object whose identity stands for the proposer. A value's
-   * lineage (`app/agree/ballots.ts`) remembers only a few proposers. So ordinary reads share the
-   * peer as their author, or a flood of them would push all others out of it.
+   * Implements `fence`. `author` is an object whose identity stands for the proposer in ballots. A
+   * value's lineage (`app/agree/ballots.ts`) remembers only a few proposers. If each read were a
+   * proposer of its own, a flood of reads would push a writer out of the lineage, and that writer
+   * could no longer tell whether its round had taken effect. So `read` passes the peer as the
+   * author.
    */
   async #fenceAs(author: object): Promise<Stored | undefined> {
     const { state, hasStaleRow } = await this.#read()
@@ -223,7 +227,10 @@ export class Register {
     return changed
   }
 
-  /** Marks the state as agreed. If a removed row's bytes lie beside it, a fence removes them. */
+  /**
+   * Marks the state as agreed. If this write meets a concurrent one, that may be a late write with
+   * the bytes of a removed row. A fence then runs another round, which overwrites those bytes.
+   */
   async #markAgreed({ state, context }: Reading): Promise<void> {
     const { siblings } = await this.#write({ ...state, isAgreed: true }, context)
     if (siblings > 1 && (await this.#read()).hasStaleRow) await this.fence()

@@ -29,9 +29,10 @@ type Mutations = readonly (readonly [Table, Mutation])[]
 const callsAtOnce = 128
 
 /**
- * Writes all mutations, with the deletes last. If a row fails, the other inserts and updates are
- * made all the same, and its error is thrown. The deletes are not made then: a move is an insert
- * and a delete, and would lose its row.
+ * Writes all mutations, with the deletes last. If one row fails, the other inserts and updates are
+ * still made, and the first error is thrown at the end. The deletes are skipped then. A move of a
+ * row is an insert and a delete, so the row would be lost if its insert failed and its delete went
+ * on.
  */
 export async function writeAll(
   peer: Pick<Peer, 'batch'>,
@@ -82,10 +83,11 @@ function* pagesOf(mutations: Mutations, size: number): Generator<Mutations> {
 }
 
 /**
- * Adds a mutation to the batch, as far as no later one has superseded it. The second batch of a
- * large transaction may be written after a later edit of the same row, and must not undo that edit.
- * So a superseded update changes only the fields on which the later update agrees, and any other
- * superseded mutation is dropped.
+ * Adds a mutation to the batch, unless a later mutation of the same row has superseded it. Say that
+ * Ada updates thousands of rows in one transaction, and then edits one of them again. The
+ * transaction's second batch may be written after that edit, and must not undo it. So if both are
+ * updates, the earlier one changes only the fields to which the later one gives the same value. In
+ * any other combination the earlier mutation is dropped.
  */
 function addUnlessSuperseded(batch: Batch, table: Table, mutation: Mutation): void {
   const latest = table.latest.get(table.shape.keyOf(mutation.modified)) ?? mutation

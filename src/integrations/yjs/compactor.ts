@@ -148,10 +148,12 @@ export class Compactor {
   }
 
   /**
-   * The records that a deleted document of the same key had left when this one was begun
-   * (`editions.ts`). They are deleted with the next compaction. A later record that does not count
-   * is kept. It may belong to a new edition, and have arrived before the write of the key that
-   * lists that edition.
+   * Returns the log's records that remain of a deleted document of the same key. They are deleted
+   * with the next compaction.
+   *
+   * Not every record that does not count is such a leftover. Say that Ben begins the document anew,
+   * and his first record arrives before the write of the key that makes his records count. So only
+   * records up to the time of the delete (`deletedUntil`) are chosen.
    */
   #leftovers(): readonly LogRecord[] {
     const { uncounted, editions } = this.#reader
@@ -171,7 +173,9 @@ export class Compactor {
     const leftovers = this.#leftovers()
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
     // If all records are compacted, they are applied to a fresh `Doc`, which drops the content of
-    // deleted text. That takes all earlier edits, so a part of the records is only merged.
+    // deleted text. A `Doc` can apply an update only if it has all earlier edits. So if only some
+    // records are chosen, their updates are merged as they are. `keyValues` are the values of the
+    // document's key, which are Yjs updates too.
     const snapshot =
       chosen.length === records.length
         ? stateAfter([...keyValues, ...updates], doc)
@@ -215,8 +219,9 @@ export class Compactor {
         )
         return isSafe ? entries.filter(entry => entry !== overwritten) : undefined
       }
-      // The parts of a snapshot that was given up are deleted now, because nobody else can tell
-      // them from the parts of a snapshot that is still being written.
+      // A large snapshot is split over several items. If storing one has failed, those stored
+      // before it are deleted now. No other device could do that later, because it cannot tell an
+      // abandoned snapshot from one that is still being written.
       if (snapshot.length > 1)
         await Promise.allSettled(
           stored.map(async name => peer.delete([log, name], null, { force: true }))

@@ -88,8 +88,8 @@ export class Edits {
 
   /**
    * True if the `Doc` has edits that the log has lost, so that no reader could apply a new edit on
-   * top of them. A delete is the usual cause, but it happens offline too. The tab that runs the
-   * peer may show its edit to the other tabs, and crash before it has stored it.
+   * top of them. The usual cause is a delete of the document. But it also happens offline: the tab
+   * that runs the peer may show its edit to this tab, and crash before it has stored that edit.
    */
   get #buildsOnLostEdits(): boolean {
     const { failures } = this.#dependencies
@@ -156,11 +156,15 @@ export class Edits {
 
   #logHasLostEdits(): void {
     const { reader, saver } = this.#components
-    // The log has lost text that this `Doc` has, while some of its edits are unsent. If an edit is
-    // not even stored yet, the deleter cannot have seen it, so it wins, and the document is saved
-    // whole. It is also saved whole while the reader is not current, because an offline device
-    // cannot have lost text by somebody's delete. Otherwise the deleter may have seen all edits,
-    // and `rescue.ts` decides.
+    // The log has lost text that this `Doc` has, while some of its edits are unsent. There are
+    // three cases:
+    //
+    // - An edit is not even stored yet. Whoever has deleted the document cannot have seen it, so
+    //   the edit wins, and the document is saved whole.
+    // - The reader is not current. No delete can have reached an offline device, so the text was
+    //   lost by accident, such as another tab's crash, and the document is saved whole.
+    // - Otherwise the deleter may have seen all edits. `rescue.ts` waits for the delete to arrive
+    //   in full, and restores the text only if an item remains in the log.
     if (saver.hasUnsaved || !reader.isCurrent) this.saveWhole()
     else this.#rescue.schedule(reader.editions)
   }

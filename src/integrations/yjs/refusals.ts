@@ -24,7 +24,9 @@ export interface RefusalEvents {
   /** True if the `Doc` may have the edits of this record. */
   hasApplied(name: ItemName): boolean
   saveWhole(): void
+  /** The owners have refused a write of the document's key, which says which items count. */
   keyIsRefused(): void
+  /** The log has as many items as the user's grant allows, so it needs a compaction. */
   logIsFull(): void
 }
 
@@ -38,7 +40,10 @@ export class Refusals {
     this.#dependencies = dependencies
     const isOfKey = ({ keys }: RefusedWrite): boolean =>
       keys.some(refusedKey => equalBytes(refusedKey, key))
-    /** True for a refused save of edits that the `Doc` has. A snapshot has a higher generation. */
+    /**
+     * True for a refused save of edits that the `Doc` has: this sync has written them, or the `Doc`
+     * has applied them. Deletes and snapshots bring no new edits, and do not count.
+     */
     const isInDoc = ({ item, values }: RefusedWrite): boolean => {
       const name = parsedName(item)
       return (

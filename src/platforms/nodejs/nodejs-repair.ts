@@ -1,6 +1,6 @@
 /**
- * Repairs the data folder of a stopped peer, for the command line. A separate entry, so that the
- * others need not load this code.
+ * Repairs the data folder of a stopped peer, for the command line. It is a module of its own, so
+ * that a program which only runs a peer does not load the repair code.
  */
 import { ed25519Identity } from '../../adapters/identity/ed25519-identity.ts'
 import { repairFolder } from '../../adapters/filesystem/salvage/repair-folder.ts'
@@ -14,12 +14,14 @@ export interface DataRepair {
   readonly keys: number
   readonly hints: number
   readonly bytes: number
-  /** Bytes that the storage had, or `undefined` where that is lost, too. */
+  /** The storage's size before the damage, or `undefined` if the record of that size is lost. */
   readonly bytesBefore: number | undefined
   /** The peer that the folder belongs to, or `undefined` when its key pair is lost. */
   readonly peerId: string | undefined
   readonly cluster: string | undefined
+  /** Replaces the stored rows with the recovered ones. Returns the folder with the old files. */
   apply(): Promise<string>
+  /** Unlocks the data folder, and discards the repair if it was not applied. */
   end(): Promise<void>
 }
 

@@ -248,8 +248,9 @@ export function hasCapacityFor(view: MembershipView, record: MemberRecord): bool
 }
 
 /**
- * All peers use the same order. Durable members are forgotten last: if a stale peer reintroduces
- * one, only an operator can evict it again.
+ * True if the departure `a` is to be forgotten before `b`. All peers use the same order. Durable
+ * members are forgotten last, because their return costs most: if a stale peer brings a forgotten
+ * durable member back into the views, only an operator can evict it again.
  */
 function isForgottenBefore(a: MemberRecord, b: MemberRecord): boolean {
   if (a.durable !== b.durable) return b.durable
@@ -279,7 +280,8 @@ function isInRing({ status, weight }: MemberRecord): boolean {
 }
 
 /**
- * The leaving member that most peers would hand off to: durable first, then by weight, then by id.
+ * Chooses the one member that forms the ring while all members are leaving. Peers with the same
+ * view choose the same one: a durable member first, then the highest weight, then the lowest id.
  */
 function lastToLeave(sorted: readonly MemberRecord[]): readonly RingMember[] {
   const leaving = sorted.filter(({ status, weight }) => status === 'leaving' && weight > 0)

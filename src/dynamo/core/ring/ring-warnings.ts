@@ -65,6 +65,8 @@ function zoneWarnings(members: readonly RingMember[], placement: Placement): str
     ...(count > 0 && count < owners ? [few] : []),
     ...lackingWarnings(members, placement)
   ]
+  // A partition is *crowded* if its owners are not spread over the zones as they should be. That is
+  // reported only if no warning above has already explained it.
   const crowded = placement.crowded()
   if (warnings.length > 0 || crowded === 0) return warnings
   return [
@@ -73,7 +75,10 @@ function zoneWarnings(members: readonly RingMember[], placement: Placement): str
   ]
 }
 
-/** One warning for each zone that lacks copies although there are owners enough for all zones. */
+/**
+ * Returns one warning for each zone that should have an owner of every partition, but has none for
+ * some of them.
+ */
 function lackingWarnings(members: readonly RingMember[], placement: Placement): string[] {
   const { zones, partitions } = placement.peers
   return [...zones.complete].flatMap(zone => {

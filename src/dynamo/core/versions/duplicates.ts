@@ -15,9 +15,13 @@ import { writeOf } from './order.ts'
 import { maximalSiblings, type Sibling, type StoredRecord } from './record.ts'
 
 /**
- * Drops the duplicates from `merged`, which is the result of a merge into `copy`. `wasSuperseded`
- * is true if `copy` has superseded another dot of a sibling's request, though it may no longer name
- * that request.
+ * Drops the duplicates from `merged`, which is the result of a merge into this replica's `copy`.
+ * There are two kinds:
+ *
+ * - A hidden duplicate: another sibling lists its request as superseded, as "blue" does above.
+ * - A late duplicate: it arrives only after the siblings have stopped listing its request. The
+ *   caller recognises it by `wasSuperseded`, which is true if `copy` has superseded another dot of
+ *   the same request.
  */
 export function withoutDuplicates(
   copy: StoredRecord,
@@ -26,8 +30,9 @@ export function withoutDuplicates(
 ): StoredRecord {
   if (merged === copy || merged.siblings.length < 2) return merged
   const shown = new Set(maximalSiblings(merged).map(({ request }) => request))
-  // A late duplicate is new to the copy, its request was superseded there, and it has itself
-  // superseded none of the copy's siblings.
+  // A late duplicate is new to the copy, and its request was superseded there. Also, it must not
+  // have superseded any of the copy's siblings itself. (`writeOf` finds a request among a record's
+  // siblings, or among the writes that they list as superseded.)
   const isLateDuplicate = (sibling: Sibling): boolean =>
     !covers(copy.context, sibling.dot) &&
     wasSuperseded(sibling) &&

@@ -42,8 +42,9 @@ export class Vouchers {
   }
 
   /**
-   * Forgets vouchers that are no longer co-owners. Call it only after all unowned partitions were
-   * handed over.
+   * Forgets a voucher for each partition that it and this peer no longer both own. Call it only
+   * while no transfer is running. During a transfer this peer may still hold copies of partitions
+   * that it no longer owns, and needs the vouchers of those copies.
    */
   prune(): void {
     const ring = this.#routing.ring()

@@ -23,6 +23,7 @@ import { lastVisitKey } from '../serverless/time-between-visits.ts'
 import { parseValueKey } from './value-key.ts'
 
 export interface DamagedCopiesDependencies extends CompletionDependencies {
+  /** `recordGap` notes that the lists' change logs may lack rows up to now. */
   readonly logs: { recordGap(): void }
   readonly graves: Graves
   copyLost(key: Uint8Array): void
@@ -37,6 +38,8 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
       case prefixes.row[0]:
         this.dependencies.copyLost(keyOfRow(storageKey))
         return yield* this.#repairCopy(deletion, keyOfRow(storageKey))
+      // A value that is stored in a row of its own. The record forgets that write, so that another
+      // owner's copy can bring it back.
       case prefixes.value[0]:
         return yield* values.lose(parseValueKey(storageKey))
       case prefixes.index[0]:
@@ -46,6 +49,8 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
         return yield* this.#repairCopy(deletion, parseTombstoneKey(storageKey)?.key ?? storageKey)
       case prefixes.hint[0]:
         return yield* this.#repairHint(deletion)
+      // A partition's Merkle hash, which is written again later. If the storage key names no
+      // partition, `repairRow` returns false, and the row is deleted.
       case prefixes.sum[0]:
         return index.hashes.repairRow(storageKey) || (yield* this.io.write([deletion]))
       // What remains is a row of a list's change log.
@@ -70,7 +75,11 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
     }
   }
 
-  /** The meta rows of the replica, as they are in memory. */
+  /**
+   * Returns an operation that repairs each of the replica's *meta rows*, which hold its bookkeeping
+   * and belong to no key. Most are written again from memory, and two are simply deleted.
+   * `damaged-rows.ts` picks the operation for the row that is damaged.
+   */
   metaRows(): readonly BatchOperation[] {
     const { transfer, index, graves, lineage, unshared, firstSync } = this.dependencies
     return [
@@ -85,7 +94,10 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
     ]
   }
 
-  /** Writes a copy again with its index and tombstone rows. */
+  /**
+   * Writes a copy again with its index and tombstone rows. If the copy itself cannot be read (`row`
+   * is `undefined`), it is deleted instead.
+   */
   #repairCopy(deletion: BatchOperation, key: Uint8Array): Task<boolean> {
     const { replica, hints, routing } = this.dependencies
     return replica.update(key, row => {

@@ -18,18 +18,18 @@ export const noItems: Uint8Array = new Uint8Array(0)
 /**
  * Encodes and compresses items. Each key is sent without `prefix`, which names the list.
  *
- * Each sibling names the writes that it has superseded, and those names take space. So if an item
- * has just one sibling, only the latest `namesMax` names are sent. For the older writes, the
- * record's context tells the reader that they are superseded. The exception is a write with
- * `unconfirmedDot`, which no context covers: its name is always sent.
+ * Each sibling has a list of the writes that it has superseded, and that list takes space. If an
+ * item has just one sibling, only the latest `namesMax` entries of the list are sent. The reader
+ * can tell from the record's context that the older writes are superseded. A few entries have no
+ * real dot, such as markers, so no context covers them. Those are always sent.
  */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))
 }
 
 /**
- * Returns true if this peer's pages cross no link. With full replication, a tab follows its own
- * replica.
+ * Returns true if this peer's pages never go over the network, so that compressing them would gain
+ * nothing. That is so for a browser that is a full replica, whose readers follow its own replica.
  */
 export function pagesStayHere(routing: Routing): boolean {
   return isFullReplica(routing) && !routing.isDurable(routing.self)

@@ -49,6 +49,8 @@ export function* receiveHandoff(
   from: PeerId,
   { id, entries, source }: MessageOf<'handoff'>
 ): Task {
+  // `source` describes the sender's data. A full replica uses it to decide whether it must wait for
+  // that data before it counts as synced (`../serverless/first-sync.ts`).
   if (source !== undefined) dependencies.firstSync.receiving(from, source)
   const ring = dependencies.routing.ring()
   // Each key is copied, because a view of the message's buffer would keep the whole message in
@@ -122,20 +124,24 @@ function store(
 ): void {
   const { routing, operations, hints, gate, firstSync } = dependencies
   const isMember = gate.isMember(from)
-  // A sender offers a copy without its values when it knows that this peer has another version. If
-  // that sender is an owner and the merged record differs from its offer, it lacks something. So it
-  // gets a hint, and is sent the merged record.
+  // Say that Ada knows that this peer has another version of the key, so she offers her copy
+  // without its values. If the merged record here differs from her offer, she lacks a write. If she
+  // is also an owner, this peer stores a hint for her, and so sends her the merged record.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) &&
     ownersOf(routing, key).includes(from) &&
     recordHash(merged) !== recordHash(record)
   let result: Result = 'stored'
   operations.merge({ peer: from, as: 'handoff' }, key, record, {
+    // These rows are stored in one commit with the copy. `unstoredRows` is the state of the first
+    // sync, if that is not on the disk yet. No crash must leave the copy without that state.
     hints: merged => [
       ...(isStale(merged) ? hints.store([from], key, merged) : []),
       ...firstSync.unstoredRows
     ],
-    // A client may have no grant to read, so it is told only of its own writes.
+    // `lacks` is called if the offer has left out values that this peer needs. The reply then
+    // describes this peer's `copy`. A client may have no grant to read, so it is told only of its
+    // own writes.
     lacks: copy => {
       const visible = isMember
         ? copy
@@ -148,6 +154,10 @@ function store(
   })
 }
 
+/**
+ * Reports how much of each partition has arrived from this sender. If the sender is the partition's
+ * donor, that shows that it is still at work, and counts as the transfer's progress.
+ */
 function recordReceived(
   { comparisonServer }: ReceiverDependencies,
   from: PeerId,

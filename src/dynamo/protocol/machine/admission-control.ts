@@ -12,6 +12,8 @@
  *
  * The rate feeds a token bucket, the *allowance*. Background work waits in `acquire` until that is
  * positive, and then reports its cost to `spend`.
+ *
+ * Work may cost more than was left. The allowance then becomes negative, which is the *excess*.
  */
 import {
   backgroundRecordsPerSecondMax,
@@ -110,7 +112,8 @@ export class AdmissionControl extends Machine {
     const intervals = Math.floor((nowMs - this.#intervalStartMs) / intervalMs)
     this.#refill(nowMs)
     this.#intervalStartMs = nowMs
-    // A request would have closed its interval, so all intervals after the first were idle.
+    // No timer ends an interval: the next call does. So if several intervals have passed, no
+    // request came in any but the first. The rate then doubles for each of them.
     if (this.#served === 0 || intervals > 1)
       this.#setRate(this.#perSecond * 2 ** Math.min(intervals, 10))
     else if (this.#slow * servedPerSlow > this.#served) this.#setRate(this.#perSecond / 2)

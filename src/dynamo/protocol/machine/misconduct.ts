@@ -17,7 +17,8 @@ export interface Misconduct {
   /** The peer that did it. `undefined` if an honest peer could have passed it on. */
   readonly culprit: string | undefined
   /**
-   * The peer that it came from. That is no accusation: this peer's own reports say where it got it.
+   * The peer that this peer got the suspect data from. That is no accusation, because an honest
+   * peer may have passed the data on.
    */
   readonly via: string
   /** The key of the first case, if it has one. */

@@ -32,7 +32,8 @@ export class Hosting extends Machine<HostedDependencies> {
     const name = toMapKey(visit.room)
     const known = this.#hosted.get(name)
     if (known?.knows(from, visit) !== true) {
-      // The visitor continues a subscription that this host does not have.
+      // A version above 0 asks for the changes since an earlier answer. This host does not know the
+      // visitor, so it cannot continue from there.
       if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
       if (!this.#resources.capacity.hasCapacity(from, roomParticipantsMax))
         return this.io.send(from, refusalOf(visit, 'overloaded'))
@@ -46,6 +47,10 @@ export class Hosting extends Machine<HostedDependencies> {
     hosted.visit(from, visit)
   }
 
+  /**
+   * Called when the ring or the reachable members change. Visitors of one room may be at different
+   * hosts, so each room checks again which other hosts it must subscribe to.
+   */
   review(): void {
     for (const room of this.#hosted.values()) room.review()
   }

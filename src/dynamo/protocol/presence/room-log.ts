@@ -15,6 +15,7 @@ export interface Batch {
   /** The version after which the changes begin, or 0 if the batch has the whole room. */
   readonly from: number
   readonly changes: RoomChanges
+  /** The approximate size in bytes, for flow control. */
   readonly cost: number
 }
 
@@ -27,7 +28,10 @@ export class RoomLog {
   >()
   /** The slots of the latest visitors that have gone, each with the version at which it went. */
   readonly #departures: { readonly slot: number; readonly changedAt: number }[] = []
-  /** The oldest version that the changes are known since. */
+  /**
+   * The oldest version from which a delta can be computed. Earlier departures are forgotten, so a
+   * reader with an older version gets the whole room.
+   */
   #oldestVersion: number
   /** Readers with the same version get the same object, which is encoded once. */
   readonly #batches = new Map<number, Batch>()
@@ -45,6 +49,8 @@ export class RoomLog {
   /** Records that a visitor has joined or changed, or with `undefined` that it has gone. */
   set(name: string, entry: Entry | undefined): void {
     const known = this.#slots.get(name)
+    // Nothing has changed if the visitor's own version is the same, and so is the way by which the
+    // entry has come: from the visitor itself, or from another host of the room (`isRelayed`).
     if (known?.entry.version === entry?.version && known?.entry.isRelayed === entry?.isRelayed)
       return
     if (known === undefined && this.#slots.size >= messageEntriesMax) return
@@ -68,6 +74,8 @@ export class RoomLog {
   }
 
   #batchFrom(from: number): Batch {
+    // `said` is the state that the visitor publishes. A slot above `from` was given out after the
+    // reader's version, so only then does the reader need to be told `who` it stands for.
     const entries = [...this.#slots.values()]
       .filter(({ changedAt }) => changedAt > from)
       .map(({ slot, entry: { peer, id, version, said, isRelayed } }) => ({

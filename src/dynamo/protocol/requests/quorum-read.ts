@@ -70,6 +70,7 @@ export abstract class QuorumRead<
 > extends QuorumRequest<ReadDependencies> {
   abstract readonly replyType: ReadReply['type']
   readonly asked: Call
+  /** The number of the caller's get or range call. `#id` is that of the requests to the peers. */
   readonly #call: number
   readonly #id = this.expect<ReadReply['type']>(this)
   /** The unanswered request to each peer, and whether that peer was an owner when it was sent. */
@@ -137,8 +138,9 @@ export abstract class QuorumRead<
   }
 
   /**
-   * Takes a peer's reply out of the quorum, if R other owners in each ring have replied without
-   * gaps. Returns true if it has.
+   * Takes a peer's reply out of the quorum, and returns true, if R other owners in each ring have
+   * replied without gaps. A read does that when time runs short, and only this peer holds a value
+   * that has not arrived yet.
    */
   protected discount(peer: PeerId): boolean {
     const { serving, next } = this.dependencies.routing.rings()
@@ -161,6 +163,7 @@ export abstract class QuorumRead<
     this.#retryLater()
   }
 
+  /** Restarts the whole read, as when no peer that holds a missing value is reachable any more. */
   protected startAgain(): void {
     this.dependencies.reads.again(this.#call)
   }
@@ -173,6 +176,10 @@ export abstract class QuorumRead<
   protected abstract fetchesValues(): boolean
   protected abstract outcome(quorum: QuorumOutcome): CallOutcome
 
+  /**
+   * Moves the read on after each event. With a quorum and all values, the caller is answered. The
+   * read itself ends only when no reply is pending any more, and no value is missing.
+   */
   protected checkQuorum(): void {
     if (!this.isSettled && this.#hasReadQuorum()) {
       if (this.fetchesValues()) return
@@ -185,7 +192,8 @@ export abstract class QuorumRead<
 
   /** With no quorum and no pending reply, the read asks further peers, waits, or fails. */
   #onRepliesTooFew(): void {
-    // Empty fallbacks did not count. The next one may hold the key.
+    // The read goes on if an owner is about to be asked again, or if another fallback is left to
+    // ask. A fallback without a value does not count, but the next one may hold the key.
     if (this.#isRetrying() || this.#askNext(1)) return
     if (this.#isOverloaded) return this.expire()
     // Without a quorum the caller is shown what there is, and that needs its values too.
@@ -260,11 +268,15 @@ export abstract class QuorumRead<
   }
 
   /**
-   * True if R replies would prove too little, and a better reply is on its way. A full replica
-   * waits for its own, because the other members may have just arrived with nothing. Any other
-   * browser may have missed writes while it was closed. If Ada's browser and a fallback have
-   * replied, those are two replies, but neither need have the latest write (`areUnproven`). The
-   * store would refuse such an answer, so the read waits for the owner that it has asked.
+   * True if the read must wait for a pending reply, although R peers have replied. There are two
+   * cases:
+   *
+   * - A full replica waits for its own reply, because the other members may have just arrived with
+   *   nothing.
+   * - Any other browser may have missed writes while it was closed. Say that Ada reads with R=2,
+   *   and her own replica and a fallback have replied. Both may lack the latest write
+   *   (`areUnproven`), and the store would refuse such an answer. So the read waits for the owners
+   *   that it has asked.
    */
   #needsPendingReply(): boolean {
     const { routing } = this.dependencies
@@ -354,6 +366,7 @@ export abstract class QuorumRead<
     const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
     this.tally = askAgain(this.tally, peer)
     this.#openRequests.set(peer, { id, isOwner: this.owners.includes(peer) })
+    // Writes that this peer has held back for `peer` go first, so that its reply can include them.
     this.dependencies.member?.deferredCopies.release(peer)
     this.send(peer, this.request(id, peer))
   }

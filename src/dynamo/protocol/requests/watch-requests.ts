@@ -54,8 +54,9 @@ export class WatchRequests extends Machine<RequestDependencies> {
   }
 
   /**
-   * Call when the copy here has changed, or a write of it has failed. After a failed write the
-   * other owners may have the change, so the watcher reads again then too.
+   * Call when this peer's own copy of a key has changed, or when storing a write of it has failed.
+   * The other owners may have stored the write that has failed here, so the watcher reads again in
+   * both cases.
    */
   changed(key: Uint8Array): void {
     if (this.leases.size > 0)

@@ -93,6 +93,7 @@ export class AppFiles implements StreamFiles {
     this.#stream = stream
   }
 
+  /** When the oldest upload arrived that the bucket still lacks, or `Infinity` if there is none. */
   get unsentSinceMs(): number {
     const [oldest] = this.#sending.values()
     return Math.min(this.#failedSinceMs ?? Infinity, oldest?.sinceMs ?? Infinity)
@@ -148,6 +149,7 @@ export class AppFiles implements StreamFiles {
     this.#chunks?.noticeDamage(object)
   }
 
+  /** Sends the uploads at these paths, or records that they are deleted. Never rejects. */
   async changed(paths: readonly string[]): Promise<void> {
     const sending = paths.map(path => this.#sendUpload(uploadsPrefix + path).catch(() => undefined))
     // The wait is bounded, so a large upload may be acknowledged before the bucket has it. That is
@@ -156,6 +158,7 @@ export class AppFiles implements StreamFiles {
     await atMost(systemClock(), 2 * streamWaitMs, Promise.all(sending))
   }
 
+  /** Like `changed`, but it also waits for the backup of the row that names the upload. */
   async saved(path: string): Promise<void> {
     await this.changed([path])
     await this.#stream().backedUp()
@@ -185,6 +188,10 @@ export class AppFiles implements StreamFiles {
     this.#stopped.abort()
   }
 
+  /**
+   * True while the stream cannot send the pieces of its log (`segments`), or has a problem with the
+   * `lease` that allows this server to write to the backup.
+   */
   get #isBucketUnavailable(): boolean {
     const { problems } = this.#stream()
     return problems.has('segments') || problems.has('lease')
@@ -233,6 +240,8 @@ export class AppFiles implements StreamFiles {
   async #names(kind: FileKind): Promise<ReadonlySet<string>> {
     const isForUploads = kind === 'uploads'
     const names = new Set([...this.#tracked.keys()].filter(name => isUpload(name) === isForUploads))
+    // `root` is the path whose absence shows that the disk is missing. For the app's own files it
+    // is the *label*, the small file that marks the folder as an app's.
     const root = join(this.#folder, isForUploads ? appNames.uploads : appNames.label)
     // A link to a disk that is not mounted passes `lstat`, and makes `stat` throw.
     const mustExist = names.size > 0 || (await unlessMissing(lstat(root))) !== undefined
@@ -296,6 +305,7 @@ export class AppFiles implements StreamFiles {
     }
     // A file that the bucket has already takes none of the transfers.
     const isStored = await unlessMissing(chunks.has(row) ? send() : this.#transfers.run(send))
+    // `isStored` is `undefined` if the file was deleted during the send, and so records a delete.
     this.#track(name, isStored && { row })
   }
 

@@ -212,8 +212,10 @@ export async function restoreFolder(
   if (found === undefined) return
   await fillFolder(folder, async staging => {
     await found.withProgress(start.warn, found.unpack(staging))
-    // A folder that had a label before has lost only its store, or a restore was cut off in it. The
-    // files in it are then the app's own, and need neither of the checks below.
+    // The two checks below are for a folder that was not yet an app's. They refuse if another
+    // process has restored it meanwhile, or if the app has created files there that the backup
+    // would overwrite. A folder that already had a label has only lost its store, or holds a
+    // restore that was cut off. Files are expected in such a folder, so it is not checked.
     if (hadLabel) return
     if (hasLabel())
       throw new StoreError(
@@ -240,8 +242,10 @@ const fileExistsError = (file: string): StoreError =>
   )
 
 /**
- * Imports the store that `unpack` has left. Returns false if the store came from a backup file
- * instead, which the caller must import.
+ * Imports the store that `unpack` has left in the folder. `unpack` also leaves a file that
+ * describes the restore: `origin` and `ends` say how far the backup was read, and `mark` says from
+ * which time on writes may be lost. Without that file, the operator has restored a backup file by
+ * hand (the origin `'chosen'`). The result is then false, and the caller must import that file.
  */
 export async function importUnpacked(
   peer: Peer,

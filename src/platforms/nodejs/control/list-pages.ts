@@ -13,7 +13,11 @@ export type ChangesPage = ListPage<Omit<ListChanges, 'changes'>>
 
 const pageItems = 64
 
-/** Without a `limit`, it reads the whole range. The range is whole if all its pages say so. */
+/**
+ * Yields the pages of a range, up to `limit` items, or all of them without a limit. A page's
+ * `isWhole` says that no item is missing from it. The caller may take the range for complete only
+ * if every page says so.
+ */
 export async function* rangePages(
   peer: Pick<Peer, 'range'>,
   list: Uint8Array,

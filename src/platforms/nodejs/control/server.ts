@@ -101,6 +101,7 @@ async function answer(
     const operation = operationOf(request)
     const call = callAt(operation)
     const exchange = { peer, request, response, signal: abort.signal }
+    // An upload, such as an import, streams its body. It is no frame, and the call reads it itself.
     if (call?.isUpload === true)
       return await call.respond({ ...exchange, head: {}, bytes: new Uint8Array() })
     const frame = await readFrame(request)

@@ -80,7 +80,8 @@ export function handlers(
       refusalReasons.set(peer, refusal.reason)
       return { admit: false, code: refusal.code, message: refusal.message }
     }
-    // Only a client learns the members this way, and only from a server.
+    // A hello may bring the sender's list of members, and news of a restore. Only a client takes
+    // those from a hello, and only from a server's.
     const takesMembers = ringPeer.gate.isClient && validated.greeting.member.durable
     greetings.set(peer, takesMembers ? validated.greeting : { ...validated.greeting, members: [] })
     if (takesMembers) passOnRestore(validated.greeting)
@@ -134,10 +135,10 @@ export function handlers(
     )
   }
   const refusedByOther: PeerHandlers['refused'] = (peer, { code, message }) => {
-    // The other peer says that this peer's id is connected there already. That may be only this
-    // peer's own connection from before a reload. But the other peer drops such old connections
-    // when it admits a new run. So if it has admitted this run before, another process really has
-    // the same key.
+    // Say that this peer is Ada, and Ben refuses her because her id is connected to him already.
+    // That connection may just be her own, from before a reload. But Ben drops the connections of
+    // earlier runs when he admits a new run. So if he has admitted this run before, the other
+    // connection cannot be such a leftover, and another process really has Ada's key.
     if (code === 'ERR_DUPLICATE_IDENTITY' && admittedBy.get(peer)) duplicated()
     // A new ticket may let this peer in.
     if (message === refusalMessages.cutOff) tickets?.cutOff()

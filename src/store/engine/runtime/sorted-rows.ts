@@ -1,7 +1,12 @@
 /**
- * A sorted map on two parallel arrays, for the rows of a watched list in either direction. A row is
- * known by its *name*: the bytes of its item as a text (`toMapKey`), which sorts like the bytes. A
- * *cursor* is a place between two names, in the form of a range's `next`.
+ * A sorted map for the items of a watched list, in ascending or descending order. A *row* here is
+ * whatever the caller keeps for one item, and no row of the storage. The map's key is the row's
+ * *name*: the item's bytes as a string with one character for each byte (`toMapKey`), which sorts
+ * like the bytes.
+ *
+ * A *cursor* is a boundary between two names, such as the point where the next page of a range
+ * begins. It is written as the lowest name on the boundary's upper side. So going forwards, the
+ * cursor after "b" is "b\0", the lowest name above "b". Going backwards, it is "b" itself.
  */
 
 export interface Order {

@@ -98,9 +98,10 @@ async function relabelling(
 }
 
 /**
- * Marks this device's entries as not yet shared. The row's three bytes are dirty bits: for the
- * members, the servers and the mailbox of the new link. A failed read counts as a storage with
- * entries.
+ * Marks this device's entries as not yet shared under the new link. The row has three dirty flags
+ * of one byte each, which say that the other members, the servers and the mailbox may lack entries.
+ * An empty storage needs no such row. If the check for entries fails, the row is written to be
+ * safe.
  */
 async function unsharedRows(storage: Storage): Promise<readonly StorageOperation[]> {
   if ((await someRows(storage, prefixes.row).catch(() => 1)) === 0) return []
@@ -108,9 +109,10 @@ async function unsharedRows(storage: Storage): Promise<readonly StorageOperation
 }
 
 /**
- * Rewrites the record of the last contact with the cluster. Its cluster time stays, because that
- * dates tombstones and logs. Its *vouchers*, the members that hold all of this peer's copies, were
- * of the old link.
+ * Rewrites the row about this peer's last contact with the cluster. The cluster time in it stays,
+ * because the stored tombstones and change logs are dated in that time. Its *vouchers* are cleared.
+ * Those are the members known to hold all of this peer's copies, and they were members of the old
+ * link's cluster.
  */
 async function contactRows(storage: Storage): Promise<readonly StorageOperation[]> {
   const contact = decodeCheckpoint(await firstIntact(storage, [contactKey]))
