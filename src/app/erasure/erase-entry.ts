@@ -107,6 +107,7 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
   // `;` is the character after `:`, so these bounds cover all items that begin with `strand:`.
   await forEachIn(peer, queueOf(strand), { from: `${strand}:`, to: `${strand};` }, async event => {
     hadEvents = true
+    // A large event is stored in parts. The first part leads to the others, so it is deleted last.
     for (const part of event.values.flatMap(first => furtherKeysOf(event.itemText ?? '', first)))
       await peer.delete(part, null, { ...write, force: true })
     await peer.delete(event.key, event.context, write)

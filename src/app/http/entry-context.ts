@@ -1,12 +1,13 @@
 /**
- * Makes and checks the HTTP header `Dynamesh-Context` for an entry of a data type (a CRDT). A
- * client gets it with a read, and sends it back with her write. It has the *outline* of the state
- * that was read (`store/crdt/outline.ts`), which is that state with short hashes in place of its
- * values. So the server can apply the write as a change of what she has read, and keep what others
+ * Makes and checks the HTTP header `Dynamesh-Context` for an entry of a data type (a CRDT). Ada
+ * gets the header with a read, and sends it back with her write. It has the *outline* of the state
+ * that she has read (`store/crdt/outline.ts`), which is that state with short hashes in place of
+ * its values. So the server can tell what she has changed, apply only that, and keep what others
  * have written since.
  *
- * Each context has a nonce. So the same context with the same body is a retry, and counts once,
- * while Ada and Ben, who have both read 3 likes and send 4, add one each.
+ * Each context also has a random nonce. Say that Ada and Ben both read 3 likes, and both send 4.
+ * Their contexts differ, so each adds one like. If Ada sends the same context with the same body
+ * again, that is a retry, and counts once.
  */
 import { concatBytes, fromBase64Url, toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -15,8 +16,9 @@ import { realEnvironment } from '../../store/support/environment.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 
 /**
- * The checksum covers the key, so that the context of another entry is refused. The counts in that
- * entry's outline would otherwise be added to this entry.
+ * The checksum covers the key, so that the context of another entry is refused. The server would
+ * otherwise compare the write with that other entry's outline, and change this entry's counters by
+ * the wrong amounts.
  */
 const checksumOf = (key: Uint8Array, text: string): string =>
   toBase64Url(sha256(concatBytes(sha256(key), utf8(text))).subarray(0, 6))

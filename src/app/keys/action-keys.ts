@@ -36,8 +36,9 @@ export const pausedBy = { operator: 'operator', restore: 'restore' } as const
 export const teamsActionName = '@teams'
 
 /**
- * A sender, as `user:peerId`. The user's name is escaped, because a grant covers all that follows
- * its prefix after a `:` or a `/`.
+ * A sender, as `user:peerId`. A grant covers all keys that continue its prefix after a `:` or a
+ * `/`. So the user's name is escaped, or a user whose name has such a character could get keys that
+ * lie below another user's grant.
  */
 export function senderOf(user: string, peerId: string): string {
   const escaped = userInKey(user)
@@ -65,8 +66,12 @@ export const inboxList = (scope: string): string => `${actionsName}:${scope}`
 export const answersList = (sender: string): string => `${actionsName}:${answersScope}:${sender}`
 /** `action` is `sender:id`, which is unique in the cluster. */
 export const decisionKey = (action: string): string => `${actionsName}:decision:${action}`
+/** Holds the names of the claims that an accepted action has won, without an expiry. */
 export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${action}`
-/** `claimHash` stands for the claim's name, which would make the key too long. */
+/**
+ * Records that an action has given up a claim. `claimHash` stands for the claim's name, which would
+ * make the key too long.
+ */
 export const releaseKey = (action: string, claimHash: string): string =>
   `${actionsName}:released:${action}:${claimHash}`
 export const crashMarkersKey = (action: string): string => `${actionsName}:deciding:${action}`
@@ -75,8 +80,8 @@ export const stepKey = (action: string, stepHash: string): string =>
 export const claimKey = (name: string): string => `${actionsName}:claim:${name}`
 
 /**
- * The prefixes of the keys and lists that record what `apply` has done: steps, released claims and
- * answers.
+ * The prefixes of the keys and lists that record what carrying out an action (the app's function
+ * `apply`) has done: its steps, its released claims and its answer.
  */
 export const doneWorkPrefixes: readonly string[] = [
   `${actionsName}:step:`,

@@ -1,6 +1,8 @@
 /**
- * Warns the operator when a user edits an entry that breaks its schema already. A write may leave
- * an old fault as it is, so a rule across several fields may not hold for such an entry.
+ * Warns the operator when a user edits an entry that already breaks its schema. Unless the
+ * collection has `strictSchema`, the server accepts an edit that leaves an old fault as it is. A
+ * rule across several fields, such as "the start is before the end", may then not hold for that
+ * entry.
  */
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { textOf } from '../../store/support/text.ts'

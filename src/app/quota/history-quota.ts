@@ -20,7 +20,10 @@ const warnings = {
 
 export class HistoryQuota {
   readonly #peer: Peer
-  /** The bytes that this server has recorded since the last recount. */
+  /**
+   * From time to time a scan (*recount*) measures an account's stored history, which gives
+   * `account.historyBytes`. This map has the bytes that this server has added since that scan.
+   */
   readonly #uncounted = new WeakMap<Account, number>()
   readonly #logged = new WeakMap<Account, { readonly warning: string; readonly atMs: number }>()
 
@@ -29,8 +32,9 @@ export class HistoryQuota {
   }
 
   /**
-   * Resets the bytes since the last recount. A record that the scan has missed waits for the next
-   * scan, so that none counts twice.
+   * Call after a recount. A record that was added during the scan may or may not be in its result.
+   * Its bytes are forgotten here, so it may be uncounted until the next scan, but never counts
+   * twice.
    */
   recounted(account: Account): void {
     this.#uncounted.delete(account)

@@ -1,8 +1,12 @@
 /**
  * `serveTeams`, the server side of teams. It computes a user's *grants* (her permissions on key
  * prefixes), has the back end's own calls such as `add` and `remove`, and starts the background
- * work for deleted teams. A user's *generation* is an epoch number in the ids of the teams that she
- * creates, by which she gets access to them offline (`../model/ids.ts`).
+ * work for deleted teams.
+ *
+ * A user can create (*found*) a team offline, when no server can give her a grant for it. So she
+ * gets a grant in advance, for all team ids that contain her current *generation*, which is a
+ * number (`../model/ids.ts`). If Ada is later removed from a team that she has founded, that grant
+ * would still let her in. So her generation is then *ended*, and she gets a new one.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
@@ -215,7 +219,8 @@ async function grantsOf(
     memberships.rowsOfUser(user, quorum),
     lastRestore(peer, quorum)
   ])
-  // A user with more teams than fit keeps the earlier ones, and so is never locked out of the app.
+  // A ticket holds only so many grants. A user with more teams than fit gets grants for the earlier
+  // ones, so that she can still log in.
   const fitting = membershipsIn(rows).slice(0, teamsMaxOf(rules, appGrants.length))
   const teams = await Promise.all(
     fitting
@@ -231,6 +236,7 @@ async function grantsOf(
     ...rows.map(({ id, value }) => [id, value.role] as const),
     ...teams.map(({ id, listedRole }) => [id, listedRole] as const)
   ]
+  // She keeps her current generation unless it has ended. Otherwise she begins a new one.
   const lastEnded = lastEndedGeneration(rules, user, roles, { currentGeneration, restoredMs })
   // Beginning a new generation needs a majority. Without one, the user still logs in, and only gets
   // no grants for creating (*founding*) teams.

@@ -55,13 +55,17 @@ export interface AcceptedWrite extends Pick<CheckedWrite, 'key' | 'client' | 'wr
   readonly wallMs: number
   /** What its writer had seen. */
   readonly seen: Seen
-  /** The value of an earlier companion, if it is cached and this commit can replace it. */
+  /**
+   * Returns the value of an earlier write's companion with this key, if it is still cached and this
+   * commit may overwrite it. A history uses that to extend one record through a burst of typing.
+   */
   readonly rewritable: (key: Uint8Array) => Uint8Array | undefined
 }
 
 /**
- * A record that shares the commit of a write: its change event, or its history record. The key has
- * never been written, or is `rewritable`.
+ * A record that is stored in the same commit as a write, such as its change event or its history
+ * record. It is written without a read of the disk. So its key must be new, or one for which
+ * `AcceptedWrite.rewritable` has returned a value.
  */
 export interface CompanionWrite {
   readonly key: Uint8Array
@@ -80,7 +84,10 @@ export interface CompanionWrite {
 export interface WriteCapture {
   covers(key: Uint8Array): boolean
   companionsOf(write: AcceptedWrite): readonly CompanionWrite[]
-  /** Another coordinator has sent a write of this key, which may be a companion. */
+  /**
+   * Called when another coordinator has sent this peer a write, which may be a companion. The
+   * capture advances its clock past that write, so that its own later records sort after it.
+   */
   saw(key: Uint8Array, record?: StoredRecord): void
 }
 

@@ -3,9 +3,10 @@
  * duplicated or reordered, never altered. So the same protocol code handles real and simulated
  * faults.
  *
- * A restarted peer cannot detect duplicates, so the port guarantees that a message sent to one run
- * of a peer never reaches the next. Messages travel on connections, and a connection ends with the
- * process at either end.
+ * A restarted peer has forgotten which messages it has seen, so it cannot detect duplicates. The
+ * port therefore guarantees that a message sent to one run of a peer never reaches the next run.
+ * That holds because messages travel on connections, and a connection ends when the process at
+ * either end does.
  *
  * A *hello* is the first message on a connection, by which each end decides whether to *admit* the
  * other. A *wanted* peer is kept connected, and a *distant* peer is dialled only on demand.
@@ -139,7 +140,11 @@ export interface NetworkHandlers {
   readonly clients?: { has(peer: PeerId): boolean }
   /** True if this peer is a client itself. It then needs no gossip. @default false */
   readonly isClient?: boolean
-  /** True while this peer may let all others connect to a busy server first. @default false */
+  /**
+   * True while this peer is a client with nothing to send. When many clients reconnect to a server
+   * at once, such a client waits longer, so that those with unsent writes get in first.
+   * @default false
+   */
   canWait?(): boolean
   /** A distant peer could not be dialled. Messages queued for it are lost. */
   unreachable(peer: PeerId): void

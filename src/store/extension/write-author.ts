@@ -18,7 +18,7 @@ export type Via =
   | 'server'
 
 export interface Author {
-  /** An erasure leaves no trace of what it deletes. */
+  /** `'erasure'` marks the deletes that erase data for good. They get no history record or hook. */
   readonly via: Via | 'erasure'
   readonly user?: string | undefined
   /** The name of the action or the job, or of the collection whose hook writes. */

@@ -34,8 +34,11 @@ export function withBackup(storage: FileStorage, backup: UploadsBackup | undefin
       copy: (from, to) => extended.copy(from, to).then(() => backup.saved(to)),
       delete: async path => {
         await extended.delete(path)
+        // A delete changes three paths: it leaves a tombstone, and removes the file and its
+        // receipt.
         await backup.changed([`${tombstonesFolder}/${path}`, path, `${arrivalsFolder}/${path}`])
       },
+      // An *arrival* is the receipt that says that an upload has reached the server.
       arrivals: {
         ...arrivals,
         add: path =>

@@ -1,11 +1,12 @@
 /**
- * Zones are failure domains. The owners of a partition are in different zones while there are
- * enough, and where N is enough for all zones, every partition has an owner in every zone.
+ * Zones are failure domains, such as data centres. If there are more zones than a partition has
+ * owners (N), each of its owners should be in a different zone. Otherwise every zone should have an
+ * owner of every partition.
  *
  * A peer without a zone counts as a zone of its own. But if all durable peers have a zone, only
- * named zones count. The peers without one are then users' tabs, in unknown places. If each counted
- * as a zone, one new tab could make the zones outnumber the owners. The rule that every named zone
- * holds every partition would then lapse.
+ * named zones count. The peers without one are then users' tabs, in unknown places. Say that N is
+ * 3, and the servers are in three zones. If a tab counted as a fourth zone, the zones would
+ * outnumber the owners, and each of the three would no longer have to hold every partition.
  */
 import type { RingMember } from './ring-options.ts'
 

@@ -1,9 +1,10 @@
 /**
  * A dot names one write event: the `counter`-th write of an actor (Preguiça et al. 2012).
  *
- * Because an actor is one incarnation of one replica's copy of one key (`identifiers.ts`), nobody
- * else can mint the same dot, and a replica that forgot what it had written cannot mint it twice. A
- * dot says nothing about what its writer had seen: that is what a causal context is for.
+ * An actor is one replica's copy of one key (`identifiers.ts`), so no other replica can mint the
+ * same dot. If Ada loses her copy, and with it her counter, her next copy is a new actor. So she
+ * cannot mint a dot twice either. A dot says nothing about what its writer had seen: that is what a
+ * causal context is for.
  */
 import type { Actor } from '../identifiers.ts'
 

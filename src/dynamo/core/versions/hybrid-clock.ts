@@ -2,14 +2,15 @@
  * A hybrid logical clock gives the timestamp of a write, for last-write-wins and for display. It
  * never decides causality.
  *
- * It is the coordinator's wall clock, raised if necessary to just past every remaining sibling. So
- * a write wins over all that its coordinator held, whatever the clocks say. No other state is kept,
- * so correcting a clock takes effect at once. (A hybrid logical clock per key, not per peer:
- * Kulkarni et al. 2014.)
+ * The timestamp is the coordinator's wall clock, raised if necessary to just past that of every
+ * sibling that stays beside the write. So a write wins over all values of the key that its
+ * coordinator holds, whatever the clocks say. No other state is kept, so correcting a clock takes
+ * effect at once. (This is the clock of Kulkarni et al. 2014, but for each key, not for each peer.)
  *
- * With a wrong clock, either of two concurrent writes at different coordinators may win. After a
- * clock is set back, a reader that does not yet know that a write was superseded may take it for
- * the latest.
+ * A wrong clock can still do two things. Of two concurrent writes at different coordinators, the
+ * earlier may win. And if Ada's clock is set back between two writes, her second write can get a
+ * lower time than the first, which it supersedes. A reader that has both, and does not know yet
+ * that one supersedes the other, takes the first for the latest.
  *
  * A time is one number: milliseconds since 1970 times 1024, plus a count within the millisecond.
  */

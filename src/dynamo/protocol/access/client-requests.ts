@@ -17,6 +17,8 @@ import { isMintedBy } from '../../core/versions/client-dots.ts'
 /**
  * The control messages by which a client maintains its connections and its view. They count towards
  * no quota, and only `stray-put` needs a grant.
+ *
+ * A `stray-put` warns an owner that a late duplicate of one of the client's puts may still arrive.
  */
 const controlMessages = [
   'ping',
@@ -49,6 +51,8 @@ export function isGranted(grants: readonly Grant[], request: ClientRequest): boo
         ? grantsList(grants, request.key)
         : grantsKey(grants, 'read', request.key)
     case 'fetch-range': {
+      // `list` is the prefix of all the list's keys. Both bounds must begin with it, so that the
+      // range stays within the list that the grant is for.
       const { list, from = list, before = list } = request
       return (
         grantsList(grants, list) &&
@@ -58,6 +62,7 @@ export function isGranted(grants: readonly Grant[], request: ClientRequest): boo
     case 'follow-list':
       return grantsList(grants, request.list)
     case 'visit':
+      // A `visit` enters a presence room. Only a member may do that as another host of the room.
       return !request.isHost && grantsRoom(grants, 'read', request.room)
     case 'handoff':
       // Each entry is authorised by itself, so that one without a grant does not hold the others

@@ -39,8 +39,9 @@ const ageMsMin = 100
 export function advanced(cursor: Cursor, state: ListState): Cursor {
   const states = [state, ...cursor.filter(({ sum }) => sum !== state.sum)]
   if (states.length <= cursorStatesMax) return states
-  // Drops the state whose neighbours are closest in age, as a ratio. So the ages of the remaining
-  // states grow geometrically.
+  // The cursor is too long, so one state is dropped, but never the newest or the oldest. It is the
+  // one whose two neighbours have the most similar ages, as a ratio. Of the ages 1, 2, 3, 4 and 60
+  // seconds, 3 goes. So the cursor keeps many recent states, and a few that reach far back.
   const ages = states.map(({ atMs }) => Math.max(state.atMs - atMs, 0) + ageMsMin)
   const ageRatios = ages.slice(2).map((older, index) => older / (ages[index] as number))
   return states.toSpliced(ageRatios.indexOf(Math.min(...ageRatios)) + 1, 1)
@@ -79,9 +80,10 @@ export function decodeCursor(prefix: Uint8Array, bytes: Uint8Array): Cursor {
 }
 
 /**
- * Encodes where a reader resumes. During a reset, the last item stands between a cursor of one
- * state and a second checksum. So it cannot be mistaken for the cursor of a reader that has the whole
- * list.
+ * Encodes where a reader resumes. Usually that is just its cursor. During a reset the layout is: a
+ * cursor of one state, the last item received, and a second checksum over both. That checksum
+ * differs from a cursor's, so a reader that has only a part of the list is never mistaken for one
+ * that has all of it.
  */
 export function encodePosition(prefix: Uint8Array, { cursor, last }: Position): Uint8Array {
   if (last === undefined) return encodeCursor(prefix, cursor)
@@ -89,7 +91,7 @@ export function encodePosition(prefix: Uint8Array, { cursor, last }: Position): 
   return concatBytes(body, checksumOf(concatBytes(RESET, prefix), body))
 }
 
-/** Damaged bytes give the position before a reset. */
+/** Damaged bytes give the empty cursor, so that the reader begins with a reset. */
 export function decodePosition(prefix: Uint8Array, bytes: Uint8Array): Position {
   const body = bytes.subarray(0, -checksumBytes)
   const cursor = decodeCursor(prefix, body.subarray(0, stateBytes + checksumBytes))

@@ -101,6 +101,7 @@ export class Follower extends Machine<FollowerDependencies> {
   owner: PeerId | undefined
   readonly #owners: FeedOwners
   readonly #timer = new Timer(this.io, () => this.#resumeAt('notification'))
+  /** Tells the reader that it is no longer current, if asking the owners takes too long. */
   readonly #staleTimer = new Timer(this.io, () => this.#reportNotCurrent())
   /** The owner of the last page, if that was current. */
   #currentOwner: PeerId | undefined
@@ -264,7 +265,10 @@ export class Follower extends Machine<FollowerDependencies> {
     const [best] = usable.sort((a, b) => rank(a) - rank(b))
     if (best === undefined) return undefined
     if (best.state === undefined || isNewestStateLost) return yield* this.#ask(best.owner, [])
-    // That owner's live pages were ignored while other owners were asked, so it is asked again.
+    // The best answer can be used as it is only if its owner was the last one asked (`this.owner`).
+    // The live pages of an earlier owner were ignored while the others were asked, so that owner is
+    // asked again. If it now resumes from another state, the choice no longer holds, and `#run`
+    // starts over.
     if (best.owner === this.owner) return best
     const again = yield* this.#ask(best.owner, this.#cursor)
     return again?.from === best.from || newest === undefined ? again : undefined
@@ -372,14 +376,15 @@ export class Follower extends Machine<FollowerDependencies> {
         yield* this.#untilNotified(renewAtMs)
         continue
       }
+      // A live page may leave out values. The owners are then asked again, as after a lost page.
       const items = live.items.flatMap(({ key, record }) =>
         isWhole(record) ? [{ key, record }] : []
       )
       const lacksValues = items.length < live.items.length
-      // If this page begins after `version`, the page before it was lost, perhaps long ago. Until
-      // it has caught up, the reader is told that it is not current. A get of its own may meanwhile
-      // bring it writes that are newer than the lost page, and it must not take the rest of its
-      // list for equally fresh.
+      // If this page begins after `version`, the page before it was lost, perhaps long ago. So the
+      // reader is told that it is not current, until it has caught up. Say that the lost page had
+      // Ada's edit of x, and the reader gets her later edit of y by a `get` of its own. It must not
+      // take its old x for as fresh as that y.
       if (live.state !== undefined && live.after > version && isCurrent) yield* this.#deliver({})
       if (live.state === undefined || live.after > version || lacksValues) return
       version = live.version

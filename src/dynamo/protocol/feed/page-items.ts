@@ -34,7 +34,10 @@ export function unpackItems(prefix: Uint8Array, packed: Uint8Array): readonly Ke
     })
 }
 
-/** About as many bytes as the item takes in memory, with all its values. */
+/**
+ * Estimates the bytes that the item takes in memory, after `forReaders` has trimmed it. Apart from
+ * the key and the values, it counts 36 bytes for each write that the record mentions.
+ */
 export function bytesOfItem({ key, record }: KeyCopy, namesMax = 0): number {
   const { context, siblings } = forReaders(record, namesMax)
   const writes = siblings.reduce(

@@ -40,11 +40,18 @@ export interface Greeting {
   readonly member: MemberRecord
   /** The sender's cluster time; see `cluster-time.ts`. */
   readonly timeMs: number
-  /** The sender's whole view, unchecked; see {@link membersFor}. @default not told */
+  /**
+   * All member records that the sender knows. Only a server sends them, to a new client ({@link
+   * membersFor}). `validateHello` does not check their signatures.
+   * @default not told
+   */
   readonly members?: readonly MemberRecord[]
   /** When the sender's data was last restored, by its own clock. @default not told */
   readonly restoredAtMs?: number
-  /** How old that backup is now, because the receiver's clock may be wrong. 0 if unknown. */
+  /**
+   * The age of the backup that was restored, or 0 if unknown. It is sent as an age, and not as a
+   * time, because the receiver's clock may be wrong.
+   */
   readonly backupAgeMs?: number
   /**
    * The time spans whose writes the recent restores have lost, with each time given as its age. See
@@ -151,6 +158,8 @@ export interface Refusal {
  * Checks the hello of `peer`, whose key the connection has already proved. `read` decrypts the
  * hello, or throws. The ticket is checked first, so that an unauthenticated peer learns nothing
  * about the cluster, not even how its configuration differs.
+ *
+ * With `nowMs` 0, the ticket's times are not checked.
  */
 export function validateHello(
   own: ClusterConfiguration,

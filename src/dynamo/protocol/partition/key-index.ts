@@ -38,9 +38,10 @@ const trimStepMax = 8
 /** Pause between two partitions that are loaded in the background. */
 const verifyEveryMs = 200
 /**
- * A long list makes one partition very large, and while it is appended to, each comparison descends
- * into it. If its entries were evicted from memory, they would all be read again seconds later. So
- * a few such partitions stay for a while after a comparison, beside the trie's limit.
+ * A long list makes one partition very large. While the list grows, that partition's hash differs
+ * between the owners, so each comparison needs its entries. If they were evicted from memory, they
+ * would all be read again seconds later. So a few such partitions stay in memory for a while after
+ * a comparison, and do not count towards the trie's limit.
  */
 const largePartitions = { entriesMin: trieEntriesMax / 2, countMax: 4, keptMs: 60_000 } as const
 
@@ -54,7 +55,8 @@ export interface IndexChange {
 interface Load {
   readonly waiting: ((isLoaded: boolean) => void)[]
   /**
-   * Positions that changed since the current page was asked for. The page may have their old state.
+   * The ring positions of the keys that were written while the current page of index rows was being
+   * read. The page may have their old hashes, so `#read` skips them.
    */
   changed: Set<string> | undefined
 }
@@ -162,8 +164,9 @@ export class KeyIndex extends Machine {
     place: Position = positionOf(key)
   ): IndexChange {
     const partition = this.trie.partitionOf(place)
-    // The first write to a quiet partition replaces its stored hash by a dirty *mark*, in the same
-    // batch. Any other write gets `undefined`.
+    // A write makes the partition's stored hash outdated. So the first write replaces that hash by
+    // a *mark*, in the same batch, and a start after a crash knows that the hash is unknown. For
+    // later writes the mark is already stored, and `mark` is `undefined`.
     const mark = this.hashes.begin(partition)
     const hash = after && recordHashBytes(after.record)
     const isDeleted = before !== undefined && after === undefined
@@ -232,6 +235,7 @@ export class KeyIndex extends Machine {
     }
   }
 
+  /** Records the unknown partitions as empty, except those that this run has already written to. */
   #markUntouchedAsEmpty(): void {
     const untouched = [...this.#unknownPartitions.keys()].filter(partition =>
       this.hashes.isUntouched(partition)
@@ -267,7 +271,8 @@ export class KeyIndex extends Machine {
         const place = partOfBytes(key, 1, indexHeaderBytes)
         if (changed.size === 0 || !changed.has(toMapKey(place))) trie.load(place, value)
       }
-      // A page that is not full has no such row, which ends the loop.
+      // The next page begins after this page's last row. If this page is not full, `after` becomes
+      // `undefined`, which ends the loop.
       after = rows[indexPageRows - 1]?.key
     }
     this.#finishLoad(partition)

@@ -42,7 +42,8 @@ export function chooseCoordinator(
   const owners = routing.ring().owners(partition)
   const usual = usualCoordinator(dependencies, put, partition, tried)
   if (usual === undefined || !health.isAvoided(usual, owners)) return usual
-  // This peer is left out, because it would have been the usual choice if it were fit.
+  // The usual coordinator has been slow, so the other owners are considered too. This peer is not
+  // among them: if it were fit to coordinate, it would have been the usual choice.
   const others = fitCoordinators(routing, owners).filter(
     owner => owner !== routing.self && !tried.has(owner)
   )
@@ -67,16 +68,19 @@ function usualCoordinator(
       routing.isDurable(peer) || !routing.isDurable(routing.self)
     if (other !== undefined && (routing.isClosed() || isAsDurable(other))) return other
   }
-  // A new device (`membership/settling.ts`) is in no preference list, and must still take writes
-  // while it is offline.
+  // A new device is *settling* (`membership/settling.ts`): it has weight 0, and so is in no
+  // preference list. It must still take writes while it is offline, so it coordinates them itself
+  // if it finds nobody else.
   const isLastResort = member?.settling.isUnderWay === true && sloppy && !tried.has(routing.self)
   // A client reaches other members through its *gateway*, the server that it is connected to. It
   // saves a hop if that server is an owner and coordinates the put.
   const isGateway = (owner: PeerId): boolean =>
     gate.isClient && !neighbourhood.isBehindGateway(owner)
-  // A device that sends its queued offline writes needs them kept in order, which only a single
-  // coordinator can do. Such a put names that coordinator in `via`. The next choice is the owner to
-  // which this tab's stream of puts goes.
+  // There are three reasons to prefer an owner, in this order:
+  // - A device that sends its queued offline writes needs them kept in order, which only a single
+  //   coordinator can do. Such a put names that coordinator in `order.via`.
+  // - A tab that makes many puts in a row keeps them with one owner (`affinity`).
+  // - The owner is this client's gateway.
   const preferred =
     order?.via ??
     affinity?.preferred(io.now.ms, key, puts.size > 1) ??

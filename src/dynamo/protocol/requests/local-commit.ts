@@ -5,9 +5,13 @@
  * (`dynamo/core/write-check.ts`). Each companion is a put of its own that no caller waits for, but
  * its rows go into the write's commit. So a crash never leaves a write without its history record.
  *
- * The put's coordinator calls `mint`. The replica then calls back `minted`, in which the
- * coordinator calls `complete`. That starts the companions, which collect their rows in
- * `#companionRows`. The replica's next callback, `hints`, adds those rows to the commit.
+ * The replica drives a commit by callbacks, in this order:
+ *
+ * 1. The put's coordinator calls `mint`, which hands the put to the replica.
+ * 2. The replica gives the write its dot, and calls back `minted`. In that callback the coordinator
+ * calls `complete`, which starts the companions. They collect their rows in `#companionRows`.
+ * 3. The replica calls back `hints` for further rows to commit, and so gets the companions' rows.
+ * 4. When the commit has ended, the replica calls `settled` or `fail`.
  */
 import { none } from '../../core/containers/short-list.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
@@ -73,8 +77,9 @@ export class WriteCommit implements LocalCommit {
       minted: (write, record) => {
         const own = listener.minted(write, record)
         if (this.#companionRows === none) return own
-        // Companions are replicated first. So if this peer is lost, an owner that has got the write
-        // has its companions too.
+        // `minted` returns the effects that replicate the write, and each companion has its own in
+        // `then`. The companions' go first. So if this peer is lost, an owner that has got the
+        // write has its companions too.
         return [...this.#companionRows.flatMap(({ then = none }) => then), ...own]
       },
       // The rows that `hints` returns go into the write's commit, so the companions' rows join them.

@@ -51,5 +51,8 @@ function malformed(how: string): StoreError {
   )
 }
 
-/** The longest that a backup may block the app. */
+/**
+ * The backup command may ask a running app to block its event loop, so that it can copy a SQLite
+ * file while nothing writes to it. This is the longest such block.
+ */
 export const holdStillMsMax = 4000

@@ -1,8 +1,9 @@
 /**
- * The text form of a *ticket*, the signed access token of a peer: base64url. The ticket of a
- * replica or operator is followed by a dot and the key that authenticates (*seals*) causal
- * contexts. This key never goes on the wire, so clients and visitors cannot forge a context that a
- * replica would trust.
+ * The text form of a *ticket*, the signed access token of a peer. A ticket names the peer's role. A
+ * client's ticket is just base64url. That of a replica or an operator is followed by a dot and a
+ * secret key, which authenticates (*seals*) the causal contexts that callers get. Peers show each
+ * other only the part before the dot. So a client never learns that key, and cannot forge a context
+ * that a replica would trust.
  */
 import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'

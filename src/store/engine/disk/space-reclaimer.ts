@@ -42,7 +42,8 @@ export class SpaceReclaimer {
     if (this.#storage.reclaim === undefined || this.#storage.reclaimInBackground !== undefined)
       return
     this.#dropped += 1
-    // The timer is restarted once for each batch of drops, and not for every row.
+    // The timer is set at every `reclaimAfterRows`-th drop. So fewer drops cause no compaction, and
+    // a long run of drops keeps postponing it.
     if (this.#isRunning || this.#dropped % reclaimAfterRows > 0) return
     this.#cancel()
     this.#cancel = this.#clock.schedule(quietMs, () => void this.#run())

@@ -1,9 +1,10 @@
 /**
- * Repeats a call that an overload has refused, for the option `retryOnOverload`. Only the request to
- * the owners is repeated, so a write keeps its id, and no function of the app runs again.
+ * Repeats a call that an overload has refused, for the option `retryOnOverload`. Only the request
+ * to the owners is repeated, so a write keeps its id, and no function of the app runs again.
  *
- * The pauses are an exponential backoff with jitter. Each attempt carries only the time that is
- * left, so an overloaded server prefers new calls, and stores nothing that nobody waits for.
+ * The pauses are an exponential backoff with jitter. All attempts share the call's one timeout, and
+ * each tells the server only the time that is left of it. So a server does not store a write whose
+ * caller has given up, and an overloaded one prefers new calls, which have more time left.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'

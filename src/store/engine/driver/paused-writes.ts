@@ -23,8 +23,10 @@ export class PausedWrites {
   readonly #byKey = new Map<string, Set<OrderedWrite>>()
 
   /**
-   * Call when a write begins to pause. Later writes then wait for it, but only while its key has a
-   * refused write. Otherwise a busy key would send one write at a time long after the overload.
+   * Call when a write begins to pause, either because it was refused, or because it waits for an
+   * earlier write. Later writes of the key then wait for this one too, but only if it or another
+   * paused write of the key was really refused. Otherwise, on a busy key, each new write would
+   * queue behind one that is merely waiting, and the queue would last long after the overload.
    */
   paused(write: OrderedWrite): void {
     const mapKey = toMapKey(write.key)

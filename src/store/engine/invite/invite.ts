@@ -86,6 +86,7 @@ export function readInvite(link: string | URL): Invite | undefined {
   const plain = fieldsOf(fragment)
   const routeless = fieldsOf(apartFromRoute(fragment))
   const fields = [plain, routeless, withoutRepeats(routeless)].find(hasValidChecksum)
+  // This tells a damaged invite, which is an error, from a link that has no invite at all.
   const isInvite = plain.has('secret') || INVITE_FIELD.test(fragment) || INVITE_START.test(fragment)
   if (!isInvite) return undefined
   if (plain.has('cluster'))

@@ -135,7 +135,8 @@ async function startLifecycle(
     advanced
   }
   let started = await startRun(platform, checked, storage, { ...longLived, handover })
-  // Only the first run: a founder whose storage is emptied later has to download like anybody else.
+  // This is done only for the first run. If a founder's storage is emptied later, the next run has
+  // to download the group's data like any other member.
   if (checked.founder) started.run.protocol.founded()
   const { connectivity, tickets } = started.run
   // When the page closes, the peer sends what it has held back, and tells the others that it is
@@ -269,7 +270,7 @@ interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly handover?: StartContext['handover']
 }
 
-/** What stands in for a member's code. A client has no copies, and its cluster has no secret. */
+/** Replaces `MemberCode` for a client. It encrypts no hello, since its cluster has no secret. */
 const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal }
 
 function roleCodeOf(
@@ -380,6 +381,7 @@ async function startOn(
     metrics,
     report,
     withReserve: batch => memberCode?.withReserve(batch, memberCode.policy) ?? withShare(batch),
+    // Before the replica drops a copy, the device's cache gets the chance to keep it.
     keep: drop => upkeep?.dropped.keep(drop) ?? Promise.resolve(),
     threw: error => reportInternalError(error, platform, given, events),
     broke: error => {
@@ -557,7 +559,8 @@ function renewTickets(
 
 /**
  * Returns the run's *seal*, the key that authenticates the contexts which callers get. In a cluster
- * with tickets, that key comes with the ticket.
+ * with tickets, that key comes with the ticket. Otherwise the run also accepts the `former` seals,
+ * those of the group's earlier links.
  */
 function sealOfRun(
   cluster: string,
@@ -570,7 +573,10 @@ function sealOfRun(
   return former.length === 0 ? seal : { ...seal, others: [...(seal.others ?? []), ...former] }
 }
 
-/** A client has copies only if it once was a member, or wrote offline with release 0.1.0. */
+/**
+ * Loads `MemberCode`, unless this peer is a client without stored copies. A client has copies only
+ * if it once was a member, or wrote offline with release 0.1.0.
+ */
 async function memberCodeIfNeeded(
   platform: PeerPlatform,
   storage: Storage,
