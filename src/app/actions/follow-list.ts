@@ -8,7 +8,8 @@ const retryMs = 5000
 
 /**
  * Runs until the signal aborts, and never rejects. When the feed ends or fails, `onPage` gets an
- * empty page that is not current.
+ * empty page with `isCurrent: false`, which tells the caller that its copy of the list may be
+ * stale.
  */
 export async function followList(
   dependencies: ProposerDependencies & { failed(failure: ActionFailure): void },

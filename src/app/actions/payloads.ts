@@ -26,6 +26,10 @@ export async function dropPayloads(attempt: Attempt, decision: Decision): Promis
     await peer.update(key, () => recordWithoutResult, { ...read, ...write, expiresAt, signal })
 }
 
+/**
+ * Marks an accepted decision as done, and drops what only `apply` needs: the plan, and the salt for
+ * the request ids of its updates. A refusal has no plan, and stays as it is.
+ */
 function withoutPlan(decision: Decision | undefined): Decision | undefined {
   if (decision === undefined || decision.refusal !== undefined) return decision
   const { plan: _plan, salted: _salted, ...rest } = decision

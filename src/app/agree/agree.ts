@@ -40,7 +40,10 @@ interface Call {
 
 type Outcomes = ReadonlyMap<Call, Outcome>
 
-/** A round that has changed the value, and may have been accepted although it was outbid. */
+/**
+ * One round of a proposal in which this peer has offered a changed value, with the results that its
+ * calls get if that value counts. An owner may have accepted it, even if the round was outbid.
+ */
 interface Proposal {
   readonly ballot: Ballot
   readonly outcomes: Outcomes
@@ -193,7 +196,11 @@ async function proposeFor(
   else void saving.then(settleCalls)
 }
 
-/** The proposal that has gone into the value with this lineage, if any has. */
+/**
+ * Returns the earlier round whose change is already part of the value with this lineage, or
+ * `undefined` if none is. A lineage is bounded, so `includes` may be unable to tell. Both applying
+ * the change again and skipping it could then be wrong, so this throws `ERR_CONFLICT`.
+ */
 export function appliedProposalOf<Own extends { readonly ballot: Ballot }>(
   proposals: readonly Own[],
   lineage: Lineage

@@ -48,7 +48,11 @@ export function boundsOf(list: string, id: string): { readonly from: string; rea
   return { from: `${hash}:`, to: `${hash};` }
 }
 
-/** Up to this many records of other servers may lie between two records that belong together. */
+/**
+ * How many neighbouring records are searched for one that belongs to a given record, such as its
+ * duplicate. The two need not be adjacent, because other servers may have recorded changes of the
+ * same entry in between.
+ */
 export const nearbyRecords = 4
 
 /**

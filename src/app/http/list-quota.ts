@@ -1,8 +1,11 @@
 /**
  * Enforces `itemsMax` for HTTP writes: the number of items that a login's permission (*grant*)
  * allows in one list. The peers that store the list see only this server's peer and not its users,
- * so the items are counted here. Writes that add to one list hold its mutex. As with the tickets of
- * pages, writers at different servers may exceed the quota together.
+ * so the items are counted here.
+ *
+ * A write that adds an item holds the list's mutex while it counts and writes. That mutex is local
+ * to this process, so two writers at different servers may both take the last free place, and
+ * exceed the quota. The `itemsMax` in a page's ticket has the same weakness.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

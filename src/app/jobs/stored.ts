@@ -13,9 +13,13 @@ import { utf8 } from '../../store/support/text.ts'
 /** The 1 is the version of the format. All servers must agree on how many lists there are. */
 export const queuePrefix = `${reservedKeys.jobs}:1:queue-`
 export const queueLists: readonly string[] = Array.from({ length: 8 }, (_, at) => queuePrefix + at)
+/** Stores who runs a job and its attempts, or that the job is done. */
 export const runKey = (id: string): string => `${reservedKeys.jobs}:1:run:${id}`
+/** Stores the time up to which a schedule's runs have been started. */
 export const scheduleKey = (name: string): string => `${reservedKeys.jobs}:1:schedule:${name}`
+/** Stores the names of the schedules that the app had at its last start. */
 export const scheduleNamesKey = `${reservedKeys.jobs}:1:schedules`
+/** Stores the revision that the app's model had at its last start. */
 export const revisionKey = `${reservedKeys.jobs}:1:revision`
 
 export interface StoredJob {

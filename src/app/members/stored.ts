@@ -1,10 +1,12 @@
 /**
- * The stored lists of memberships: each team's members, each user's teams, and all teams. They are
- * materialized views of the authoritative *team states* (`team-state.ts`). Pages read
- * them, and a user's grants are computed from them. Only back ends write them.
+ * The stored lists of memberships: each team's members, each user's teams, and all teams. The
+ * authority on a team's members and invitations is one key, its *state*, which changes by Paxos
+ * (`team-state.ts`). These lists are materialized views of those states. Pages read the lists, and
+ * a user's grants are computed from them. Only back ends write them.
  *
- * A user's *generation* is an epoch number in the ids of the teams that she creates. Raising it
- * revokes her grant for those ids.
+ * A user's *generation* is a counter that is part of the id of each team that she creates. She has
+ * a grant for all ids of her current generation, so that she can fill a new team offline, before
+ * any server knows it. Raising her generation revokes that grant.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection, Entry } from '../../store/api/collections.ts'
@@ -93,11 +95,18 @@ export const allTeamsOf = (peer: Peer): CodecCollection<SummaryRow> =>
 export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>
   versioned(peer, erasingListName)
 
-/** The team of each change that a back end's own call has begun, and not finished. */
+/**
+ * The intent records of team changes. A back end that changes a team by its own call first stores
+ * the team's id here. If it crashes midway, another back end finds the record, and finishes the
+ * work.
+ */
 export const unsettledOf = (peer: Peer): CodecCollection<string> =>
   peer.collection(reservedKeys.unsettledTeams, { codec: json<string>(), merge: 'last-write-wins' })
 
-/** A user's teams in the order of joining, so that a new one never takes the place of an old one. */
+/**
+ * Returns a user's teams in the order of joining. If she has more teams than fit into her ticket,
+ * only the first ones get grants. With this order, joining a team never costs her an earlier one.
+ */
 export function membershipsIn(rows: readonly Entry<TeamRow>[]): readonly Membership[] {
   return rows
     .flatMap(({ id, value: { role, name = '', since = 0, version } }) =>

@@ -1,4 +1,7 @@
-/** Makes read-only invites. That needs Ed25519, which the other calls for invites do not load. */
+/**
+ * Makes read-only invites. This is a file of its own because it needs the code of Ed25519, which a
+ * page that uses only the other calls for invites should not have to load.
+ */
 import type { Invite } from '../api/invite.ts'
 import { inviteOf } from '../engine/invite/invite.ts'
 import { mailboxKeys, readOnlySecretOf } from '../mailbox/format/keys.ts'
@@ -12,6 +15,9 @@ import { fullyReplicated } from './derived-invites.ts'
  */
 export function readOnlyInvite(invite: Invite): Invite {
   const checked = fullyReplicated('readOnlyInvite', invite)
+  // The read-only invite gets another secret, and with it another `cluster`. `firstCluster` keeps
+  // the `cluster` of the group's first invite, so that all invites of one group have a name in
+  // common.
   const { secret, cluster, firstCluster = cluster, relays } = checked
   const readOnlySecret = readOnlySecretOf(mailboxKeys(secret, cluster))
   return { ...checked, ...inviteOf(readOnlySecret, { relays }), firstCluster }

@@ -21,8 +21,10 @@ import {
  */
 export function descends(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
-  // Comparing vectors is enough: a higher counter in `b` includes the first event that `a` lacks,
-  // which no loose dot can cover.
+  // A context has a `vector`, whose counter covers all of an actor's writes up to that number, and
+  // `loose` dots, which are single writes after a gap. If `a` has the counter 3, it lacks write 4,
+  // since its loose dots begin at 5. Any higher counter in `b` covers write 4, so the loose dots of
+  // `a` cannot make up for a lower counter.
   for (const [actor, { counter }] of b.vector) if (counterOf(a, actor) < counter) return false
   return b.loose.every(dot => covers(a, dot))
 }

@@ -51,9 +51,10 @@ export function withoutOverdue<Value extends ValueSize>(
 }
 
 /**
- * True if `live` keeps the expired value `due` alive. Concurrent values expire together, unless the
- * live one was created after the other had expired or was deleted. A delete in between shows as a
- * higher generation together with a later creation time.
+ * True if the unexpired value `live` keeps the expired value `due` visible. It does so if both are
+ * versions of the same thing, such as one cart. It does not if `live` was created anew, either
+ * after `due` had expired, or after `due` was deleted. Such a delete shows in the marker of `live`,
+ * which then has both a higher generation and a later creation time than that of `due`.
  */
 function renews(live: Sibling, due: Sibling): boolean {
   const { generation, createdMs } = beginningOf(live)

@@ -15,7 +15,8 @@ import type { ClientStats } from '../wire/messages.ts'
 import type { ClientRequest } from './client-requests.ts'
 
 /**
- * A frame counts as one more request for this many bytes beyond the key and value that it writes.
+ * A *frame* is one encoded message, as a gateway forwards it. A large frame counts as several
+ * requests: one more for each `requestBytes` that it has beyond the key and value that it writes.
  */
 export const requestBytes: number = 16 * 1024
 const minuteMs = 60_000

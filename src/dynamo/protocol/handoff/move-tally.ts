@@ -20,6 +20,7 @@ class Tally {
   /** True when nothing was left at the last ring change. The next move is counted from zero. */
   isOver = false
   partitionsDone = 0
+  /** The records of the finished partitions, including those that did not have to be sent. */
   recordsCompared = 0
   recordsMoved = 0
   bytesMoved = 0
@@ -69,6 +70,9 @@ export class MoveTally extends Machine<{ readonly hints: Pick<HintedHandoff, 'wa
 
   /** A partition with this many records has to move. `target` is set for the direction `give`. */
   planned(direction: Direction, partition: number, records: number, target = ''): void {
+    // This partition may begin a new rebalancing, which must not inherit the counts of the last. If
+    // both directions had ended, both start from zero. Otherwise only this direction does, if it
+    // had ended.
     if (this.#tallies.give.isOver && this.#tallies.take.isOver)
       this.#tallies = { give: new Tally(), take: new Tally() }
     if (this.#tallies[direction].isOver) this.#tallies[direction] = new Tally()

@@ -4,10 +4,11 @@
  * that owner confirms it. The *serving* ring is the one before the change, and the *next* ring the
  * one after it (`membership/rings.ts`).
  *
- * **Its copies are dropped only when every current owner has confirmed exactly the records that are
- * still here.** A partition that changed meanwhile is compared again. An owner in the serving ring
- * keeps its copies until the change has ended; then a second pass compares and drops them. A copy
- * with a hint stays until the hint is delivered.
+ * **This peer drops its copies of a partition only when every current owner has confirmed exactly
+ * the records that are still here.** If the partition has changed meanwhile, it is compared again.
+ * While this peer is still an owner in the serving ring, it keeps its copies. Once the ring change
+ * has ended, a second pass compares and drops them. A copy with a hint stays until the hint is
+ * delivered.
  *
  * The digest of the last ring that was *settled*, with nothing left to send or to receive, is kept
  * in storage. A start that finds another digest makes a new pass.
@@ -106,7 +107,7 @@ export class Transfer extends Machine<TransferDependencies> {
     return this.isRunning && (!this.pass.isPlanned || this.pass.owed.has(partition))
   }
 
-  /** True while there may be a copy here that the peer owns and does not have. */
+  /** True while this peer may have a copy that `peer` owns and lacks. */
   owes(peer: PeerId): boolean {
     return (
       (this.isRunning && !this.pass.isPlanned) ||
@@ -119,13 +120,17 @@ export class Transfer extends Machine<TransferDependencies> {
   start(): void {
     const { isSettled } = this
     if (this.pass.rings === undefined) this.ringChanged()
+    // The last run stopped during a rebalancing, and gaps are not stored. So this peer must assume
+    // that it still lacks copies of each partition that it owns.
     if (!isSettled) this.dependencies.gaps.doubtAll('restart')
   }
 
   ringChanged(): void {
     if (this.#isPaused) return
     const { serving, next } = this.dependencies.routing.rings()
-    // The same partitions are owed to the same owners, so the pass goes on.
+    // There are three cases. If a pass is running and only the serving ring has changed, the same
+    // partitions are owed to the same owners. That pass goes on, and another follows it. Otherwise,
+    // a ring that is changing or is not settled needs a new pass. A settled ring needs none.
     if (this.isRunning && this.pass.rings?.next === next) this.pass.isOutdated = true
     else if (serving !== next || !this.isSettled) {
       this.unsettle()
@@ -198,9 +203,11 @@ export class Transfer extends Machine<TransferDependencies> {
 
   unreachable(peer: PeerId): void {
     const { routing, sender } = this.dependencies
-    // Full replicas catch up when they next meet. To go on would store a hint for each key.
+    // Sending on to an unreachable peer would store a hint for each key. Full replicas need no such
+    // hints, because they catch up when they next meet.
     if (isFullReplica(routing) && !routing.isLeaving()) sender.cancel(peer)
-    // A leaving peer may not have to wait for a tab that went away (see `ownersOwed`).
+    // A leaving peer does not wait for a tab that went away, as long as another owner can take the
+    // copies (`ownersOwed`). A new pass chooses the targets again.
     if (routing.isLeaving() && !routing.isDurable(peer) && sender.isSendingTo(peer)) this.restart()
   }
 
@@ -235,9 +242,11 @@ export class Transfer extends Machine<TransferDependencies> {
 
   /**
    * Call when an absent owner keeps the pass from ending. If the serving ring has changed since the
-   * pass began, the pass is restarted now instead of at its end. This peer may have been a serving
-   * owner when the pass began, and so has kept copies that the other owners have confirmed. Only
-   * the next pass drops those, and they should not wait for the absent owner.
+   * pass began, the next pass begins now instead of at the end of this one.
+   *
+   * Say that this peer was a serving owner when the pass began, so it has kept even the partitions
+   * that their new owners have confirmed. Only the next pass drops those. Without the restart, they
+   * would stay here until the absent owner of some other partition returns.
    */
   stalled(): void {
     if (this.pass.isOutdated) this.restart()

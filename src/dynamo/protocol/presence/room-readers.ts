@@ -1,7 +1,11 @@
 /**
- * The fan-out of a presence channel (a *room*) at its host. A *reader* is a peer that subscribes to
- * the room and keeps a copy of it. It gets the changes in batches, within a flow-control window
- * (`room-flow.ts`).
+ * Sends the changes of a presence channel (a *room*) from its host to its readers. A *reader* is a
+ * peer that subscribes to the room and keeps a copy of it.
+ *
+ * The host's `log` numbers the room's states with a rising *version*. A *batch* has the changes
+ * from one version to a later one. The reader answers with `visit` messages, which acknowledge the
+ * version that it has, and renew its subscription. No further batch is sent while the
+ * unacknowledged ones fill the flow-control window (`room-flow.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
@@ -25,6 +29,9 @@ const slowBytesPerMs = 4
 export interface Reader {
   readonly peer: PeerId
   readonly id: number
+  /**
+   * True if the reader hosts this room too. A room can have several hosts, which read each other.
+   */
   readonly isHost: boolean
   /** When its subscription (its *lease*) ends, unless it is renewed. */
   untilMs: number
@@ -67,10 +74,14 @@ export class RoomReaders extends Machine<ReaderDependencies> {
   ): void {
     reader.untilMs = this.nowMs + presenceMs.lease
     reader.underWay = reader.underWay.filter(({ to }) => to > version)
+    // The reader reports a missed batch. If the oldest unacknowledged batch has had time to arrive,
+    // it counts as lost, and sending begins again at the reader's version.
     if (isBehind && this.nowMs >= (reader.underWay[0]?.dueMs ?? 0)) {
       reader.sentVersion = version
       reader.underWay = []
     }
+    // The answer to a renewal has no changes. Its `to` tells the reader which version it should
+    // have, so that it notices a lost batch.
     if (isRenewal)
       this.io.send(reader.peer, {
         type: 'visitors',

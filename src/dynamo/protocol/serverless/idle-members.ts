@@ -25,6 +25,7 @@ import { codecOf, list, part, peer, rowCodec, text, uint } from '../wire/fields.
 export const idleMembersKey: Uint8Array = metaKey('idle-members')
 
 const idleMember = codecOf('an idle member', { peerId: peer(1), run: text(2, 64) })
+/** The stored mark: the time at which it was made, and the run of each browser that was absent. */
 const idleMembersRow = rowCodec('the idle members', {
   countedMs: uint(1),
   members: list(part(2, 'IdleMember', idleMember), membersMax)

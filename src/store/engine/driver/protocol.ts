@@ -179,9 +179,10 @@ export class Protocol {
   }
 
   /**
-   * The latest cluster time that this peer has heard. Say that this peer is back after a month. It
-   * sets its own cluster time only when it has rejoined. Until then, what it remembers would look a
-   * month younger than it is. So the time that others have reported counts here too.
+   * The latest cluster time that this peer has heard. Say that this peer is back after a month. Its
+   * own cluster time stays a month behind until it has rejoined. Measured by that time, whatever it
+   * stored before its absence would seem a month younger than it is. So the time that other peers
+   * have reported during the rejoin counts here too.
    */
   get clusterMs(): number {
     return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.reportedMs ?? 0)
@@ -338,7 +339,7 @@ export class Protocol {
     return follower
   }
 
-  /** The reader has dealt with the follower's page. */
+  /** Call when the reader has handled the current page of the feed, so that the next can follow. */
   proceed(follower: Follower): void {
     this.#driver.step(() => follower.proceed())
   }

@@ -29,7 +29,7 @@ export async function inspect(
   signal: AbortSignal
 ): Promise<MessageOf<'inspected'> | undefined> {
   const { driver, ringPeer } = dependencies
-  // The members would drop the request without a reply.
+  // Members drop a client's request without a reply, so a client would only see a timeout.
   if (ringPeer.gate.isClient)
     throw new StoreError(
       'ERR_FORBIDDEN',
@@ -54,6 +54,7 @@ export async function inspect(
       done => driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
+    // A timeout is final. Any other failure, or a reply whose status is not `'ok'`, is tried again.
     if (reply === undefined || reply === 'silent') break
     await pauseBeforeRetry(dependencies, signal)
   }

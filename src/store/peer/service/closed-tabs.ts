@@ -7,8 +7,8 @@
  * ever open again. So the next tab that is connected hands them off. It runs a second peer on that
  * database, which owns no keys and stops once the owners have all writes.
  *
- * A sign-out must leave none of these databases behind. So `forget` runs the peers of all closed
- * tabs, and deletes their data together with its own.
+ * A sign-out (`peer.forget`) must leave none of these databases behind. So it runs the peers of all
+ * closed tabs, and deletes their data together with this tab's.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -161,7 +161,8 @@ function isInUse(error: unknown): boolean {
 
 /**
  * True if the storage has writes to hand off: entries of its outbox, hints, or writes made before
- * the tab met any peer.
+ * the tab met any peer. A write that the owners have refused counts only if its reason is in
+ * `refused`.
  */
 async function hasUnsentWrites(
   storage: Storage,

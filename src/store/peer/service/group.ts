@@ -7,8 +7,10 @@ import { holdersOf } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /**
- * `isSaving` is true while a write's call is under way, and counts as one more unsent write.
- * `holdersOf` knows which of the writes in this device's replica no other member has yet.
+ * Returns the group's state as it is now. `isShared` needs two things. First, no write of this
+ * device is unsent: none is under way, and none waits or was refused in the outbox. The caller sets
+ * `isSaving` for a write whose call has not resolved yet, which counts as unsent too. Second, each
+ * write that has reached this device's own replica has left the device, which `holdersOf` tracks.
  */
 export function groupOf({ run, outbox, sync, mailboxes }: Lifecycle, isSaving = false): GroupState {
   const { waiting, refused } = outbox.entries.at

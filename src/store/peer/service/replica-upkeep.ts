@@ -1,7 +1,8 @@
 /**
- * The background maintenance of a member's replica: it deletes expired values, moves dropped copies
- * to the cache, reclaims disk space, and reports the replica's events. A client has no replica, and
- * so runs none of this.
+ * The background maintenance of a member's replica: it deletes expired values, reclaims disk space,
+ * and reports the replica's events. When the replica drops a copy that it no longer owns, `dropped`
+ * may keep that copy in the cache, so that the app can still show it offline. A client has no
+ * replica, and so runs none of this.
  */
 import { adoptEarlierWrites } from '../../engine/disk/earlier-releases/earlier-writes.ts'
 import { SpaceReclaimer } from '../../engine/disk/space-reclaimer.ts'
@@ -41,6 +42,7 @@ export class ReplicaUpkeep {
     })
   }
 
+  /** Gives the owners a record that they lack, and that this peer still has in its cache. */
   readonly restoreCopy: RestoreCopy = (key, cached) => restoreCopy(this.#run, key, cached)
 
   /**

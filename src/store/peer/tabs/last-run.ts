@@ -7,7 +7,8 @@
  * token may read, and the key that *seals* (authenticates) the contexts that reads give to the app.
  *
  * The row is valid only under the same `runName`, which stands for the library's version and the
- * options. A peer has started with those before, so they need no second check.
+ * options. A matching row proves that a peer has started with this version and these options
+ * before. So `createPeer` need not wait for the code that validates the options.
  */
 import type { Grant } from '../../../dynamo/core/members/grants.ts'
 import { sealWithKey, type ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'

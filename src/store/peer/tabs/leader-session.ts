@@ -32,10 +32,14 @@ export class LeaderSession {
   readonly #channel: Channel<LeaderMessage>
   readonly #route: Route
   readonly #closed: () => void
+  /**
+   * The follower's open calls, by id. `keyToFinish` is set for a write that outlives the session.
+   */
   readonly #calls = new Map<
     number,
     { readonly controller: AbortController; readonly keyToFinish: Uint8Array | undefined }
   >()
+  /** The questions that the follower has not answered, by id. `name` is that of the asking call. */
   readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
   #sendingStateCopy: Promise<void> | undefined
   #lastId = 0
@@ -107,6 +111,7 @@ export class LeaderSession {
     // Frequent calls and events skip the copy of the state, which would cost too much.
     const isFrequent =
       name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
+    // The running call uses `back` to send the follower a question, and to wait for the answer.
     const back = async (asked: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
       if (!isFrequent) await this.#sendStateCopy()
