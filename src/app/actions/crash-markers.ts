@@ -38,6 +38,11 @@ export class CrashMarkers {
     return values.length >= markersMax
   }
 
+  /**
+   * Runs `call` between the write and the delete of a marker. The put has no context, so it becomes
+   * a sibling of the other markers. The delete has the context of that put, so it removes only this
+   * one.
+   */
   async around<Result>(call: () => Promise<Result>): Promise<Result> {
     const { peer } = this.#dependencies
     const { write } = majorityOf(peer)

@@ -136,6 +136,8 @@ function afterRestore(action: StoredAction): StoredAction {
 }
 
 function stubOf({ id, order, name, retries, lost }: StoredAction): unknown {
+  // `lost` repeats the action's name. If 0.10.0 or earlier has stored a lost action, `name` is
+  // empty.
   return { answered: id, order, name: lost ?? name, ...(retries && { retries }) }
 }
 

@@ -31,8 +31,9 @@ export function compare(a: Ballot, b: Ballot): number {
 }
 
 /**
- * Extends a lineage by `ballot`, and drops the earlier ballot of the same author. An author's id
- * takes two hex digits for each byte.
+ * Extends a lineage by `ballot`, and drops the earlier ballot of the same author. The lineage's
+ * first ballot is exempt, because it shows `includes` how far back the lineage reaches. An author's
+ * id takes two hex digits for each byte.
  */
 export function continued(lineage: Lineage, ballot: Ballot): Lineage {
   const author = ballot[1].slice(0, 2 * authorBytes)

@@ -3,10 +3,12 @@
  * (*scopes*) that have a row for it. When a task is reassigned from Ada to Ben, it no longer names
  * Ada, so only this index tells that her list has a row to delete.
  *
- * An entry is an observed-remove set: concurrent values are united. A back end adds a scope after
- * it has created the row, and removes it only from an entry that it has read before the row. Say
+ * An index entry is an observed-remove set of scopes: a write removes only the scopes that it has
+ * read, and concurrent values are united. Back ends keep to an order, so that the index lists every
+ * row. To add, they first create the row, and then add its scope. To remove, they first read the
+ * index entry, then look for the row, and then write the entry with the context of that read. Say
  * that one back end finds no row in Ada's list, while another creates that row and adds her scope.
- * The first one's removal does not cover that later addition, so her scope stays in the index.
+ * The first one has not read that addition, so its removal leaves her scope in the index.
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'
@@ -20,6 +22,7 @@ import { hasTargetScopes, ownList, type SourcePath, type View } from './view.ts'
 export interface IndexEntry {
   /** The scopes that may have the row. */
   readonly scopes: readonly string[]
+  /** Writes new scopes over those that were read. It is missing if the index was not read. */
   readonly replace?: (scopes: readonly string[]) => Promise<unknown>
 }
 

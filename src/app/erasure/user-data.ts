@@ -205,5 +205,9 @@ const documentIdOf = (log: Uint8Array): Uint8Array | undefined =>
 
 /** True for a list that holds the edits of a shared text. */
 const isLog = (list: Uint8Array): boolean => isLogName(textOf(list) ?? '')
+/**
+ * True for a list of the app's own entries. False for the lists that dynamesh keeps beside it: the
+ * logs of shared texts, histories, and the forwarding addresses of moved entries.
+ */
 const isListOfEntries = (list: Uint8Array): boolean =>
   !isLog(list) && !isHistory(textOf(list) ?? '') && !isAddressList(textOf(list) ?? '')

@@ -71,9 +71,12 @@ export function serveUsersOn(
     const mergedLockout = (old: readonly Uint8Array[]): string =>
       JSON.stringify(lockoutIn([...old, utf8(JSON.stringify(lock))]))
     await peer.update(erasedKey(user), mergedLockout, { ...read, ...write, signal })
+    // This ends the tickets of all her devices. The lockout keeps them from getting new ones.
     await sessions.renew(user)
     // With the order and the lock in the continuous backup, a restored back end erases her again.
     await backedUp(peer)
+    // Writes that her devices have sent already must arrive before the deletion, or they would
+    // stay.
     await pause(realEnvironment, lastWritesMs, signal)
     const erasure = await data.survey()
     await onErase?.(user, { eraseGroup: erasePrefix })

@@ -18,8 +18,10 @@ export const removalMark = '-de1e7e'
  */
 export const accountRemovalMark = '\n\t\r \n\t\r '
 /**
- * Begins the id of a sign-up's intent record. That record is the sign-up's first write, and this
- * marker gives it no priority. So a full server refuses the sign-up before it has changed anything.
+ * This marker works the other way round, and takes a priority away. A full server still stores most
+ * writes of accounts, so that users can log in, but no write whose id begins with this marker. A
+ * sign-up's intent record has such an id, and is its first write. So a full server refuses a
+ * sign-up before the sign-up has changed anything.
  */
 export const signUpMark = 'sign-up/'
 

@@ -1,7 +1,10 @@
 /**
- * The stored usage of each quota account, such as a team (`accounts.ts`): a map of last-write-wins
- * cells, which only servers write. A server adds the size of each write as it goes, and a full scan
- * of the account sometimes *counts* it anew.
+ * The stored usage of each quota account, such as a team (`accounts.ts`). Only servers write it.
+ *
+ * An account's usage is the result of its last full scan, the *count*, plus the bytes that each
+ * server has added since. Each of these numbers is a *cell* of the account's row. The name of a
+ * server's cell has the version of the count that it adds to. So a new count, which includes the
+ * earlier additions, makes their cells obsolete.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'

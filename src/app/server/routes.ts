@@ -16,17 +16,21 @@ import type { Services } from './services.ts'
 import type { Settings } from './settings.ts'
 import type { AppBackup } from './types.ts'
 
-/** `Store` in `running-server.ts` describes the fields that come from it. */
+/** What the routes need to know of the running server (`running-server.ts`). */
 export interface RouteDependencies {
   readonly settings: Settings
   readonly peerId: string
   /** The public half of the cluster's key. */
   readonly authority: string
+  /** When the server made that key. A key from an earlier release has no such time. */
   readonly keyMadeAtMs?: number | undefined
+  /** True if devices with data from an earlier key of this app are let in (`#knowsOtherData`). */
   readonly takesAllDevices: boolean
   readonly backup: AppBackup | undefined
   readonly services: () => Services
+  /** False while the peer lacks its data, or reaches none of the other servers. */
   readonly isReady: () => boolean
+  /** Staggers reconnects: counts a tab that is about to connect, and returns its delay. */
   readonly tabWaitMs: () => number
   readonly isHealthy: () => boolean
   readonly state: () => 'ok' | 'stopping' | 'stopped'

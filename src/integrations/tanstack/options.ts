@@ -156,7 +156,8 @@ function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
       await Promise.all(
         writtenTables.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp()))
       )
-      // A table without a later transaction is idle again.
+      // If no later transaction has begun, the table is idle again. `latest` has the last mutation
+      // of each row among the open transactions, so it is emptied.
       for (const table of writtenTables.filter(({ lastWrite }) => lastWrite === writing)) {
         table.lastWrite = undefined
         table.latest.clear()

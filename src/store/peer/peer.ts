@@ -136,9 +136,11 @@ export class PublicPeer extends EventTarget implements Peer {
     super()
     this.#engineLink = engineLink
     this.#mirrors = new Mirrors(engineLink)
-    // These helpers are shared by all collections of this peer. `edits` are this tab's optimistic
-    // updates, which `editor` makes and `#mirrors`, the in-memory copies of watched data, show.
-    // `clearings` tracks the calls of `deleteList` that are under way.
+    // All collections of this peer share these helpers. `#mirrors` are the in-memory copies of
+    // watched data, and show `edits`, the optimistic updates that `editor` makes in this tab.
+    // `clearings` tracks the calls of `deleteList` that are under way. `notices` reports mistakes
+    // in the app's code, such as an outdated schema. `strays` notices a copy of a moved entry that
+    // lies at the wrong place, and a `Reunion` then merges that copy into the entry.
     const { edits } = this.#mirrors
     const clearings = new Clearings(engineLink)
     const editor = new Editor(engineLink, edits, clearings)
@@ -265,6 +267,7 @@ export class PublicPeer extends EventTarget implements Peer {
         }
       }
       return this.#internals.clearings.afterClear(bytes, () =>
+        // `'always'` insists on a read quorum, so a key that is unknown never counts as absent.
         this.#engineLink.call('update', { signal: request.signal, back }, bytes, 'always', request)
       )
     })

@@ -126,6 +126,8 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
     )
     const copies = page && itemsIn(this.#prefix, page.items)
     if (page === undefined || copies === undefined) return undefined
+    // A page has the changes since the state whose hash is `from`. If that is none of the cursor's
+    // states, the reader cannot apply them.
     const resumesFromUnknownState =
       page.state !== undefined &&
       asked.cursor.length > 0 &&

@@ -281,8 +281,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
       if (isBatchFull) break
       const owners = this.#ownersOwed(hint.key)
       // A *closed* peer, which is back from a long absence (`absence/rejoin.ts`), replaces no stray
-      // hints. It may be the key's only owner now, so the copy would be left without any hint. It
-      // may then discard its old copies that have no hint, and would lose this one.
+      // hints. If it is now the key's only owner, there is nobody to write a new hint for, so the
+      // copy would be left without any. A closed peer may discard its old copies that have no hint,
+      // and this write would then be lost.
       const isStray = owners.length > 0 && !owners.includes(target) && !routing.isClosed()
       if (isStray) strays.push(hint)
       else if (routing.isReachable(target)) owed.push(hint)
@@ -292,9 +293,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   }
 
   /**
-   * Returns true if the hinted write itself is probably still on its way. A put keeps a hint when a
-   * reply is overdue, which is usual during a slow transfer. Such a hint waits for the end of the
-   * transfer, and is then offered without values.
+   * Returns true if the hinted write itself is probably still on its way. Say that a put sends a
+   * large value to Ben over a slow link. His reply is overdue, so the put stores a hint, although
+   * the value is still travelling. Delivering that hint at once would send the value twice. So the
+   * hint waits until the link is quiet, and the copy is then offered without its values.
    */
   #mayArriveByItself(target: PeerId, { held, bytes, sinceMs }: Hint): boolean {
     const { times } = this.dependencies.detector
@@ -303,6 +305,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     )
   }
 
+  /**
+   * True while such a hint still has to wait. The transfer here is that of a large message over the
+   * link to the target, and has nothing to do with the transfer of partitions.
+   */
   #awaitsTransfer(target: PeerId, hint: Hint): boolean {
     return (
       this.#mayArriveByItself(target, hint) &&

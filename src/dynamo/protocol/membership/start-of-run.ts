@@ -23,6 +23,9 @@ export function startOfRun(
   const { incarnation, sequence } = nextRun(last)
   const wasOwner = last !== undefined && storesData(last) && !isGone(last.status)
   const initialWeight = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
+  // Incarnation 0 means that the probation has never ended. A device stays out of the member lists
+  // only during that first probation. A server, or a device that has settled before, is listed even
+  // while its weight is 0.
   const hasNeverSettled = last === undefined ? settleMs > 0 : incarnation === 0
   const isUnlisted = initialWeight === 0 && !durable && hasNeverSettled
   return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: initialWeight }

@@ -46,7 +46,7 @@ interface Writing {
   readonly row: LocalRow | undefined
   readonly operations: readonly RowOperation[]
   readonly change: IndexChange | undefined
-  /** The number of its row in a list's log. */
+  /** For an item of a list, the number of this change in that list's change log. */
   readonly logNumber: number | undefined
 }
 
@@ -139,7 +139,7 @@ export interface ReplicaDependencies {
   readonly io: Io
   readonly index: KeyIndex
   readonly logs: RowLog
-  /** The hints learn that a write has ended before the operations do. */
+  /** Is told of the end of each write first, before the callbacks of the write's operations run. */
   readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
   /** Notifies those who watch the key. */
   copyChanged(key: Uint8Array): void
@@ -241,8 +241,9 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * Returns the write of a key that nobody has written yet, or that has an `idleRow`. The caller
-   * adds it to another commit.
+   * Applies an operation, and returns its write instead of sending it to the disk, so that the
+   * caller can store it atomically with another key's write. A change event is stored with its put
+   * in this way. There is no time to load the row, so the key must be new, or have an `idleRow`.
    */
   prepare(key: Uint8Array, operation: RowOperation): RowWrite | undefined {
     const slot = this.#slotOf(key)

@@ -198,11 +198,11 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // The status `rejected` means that `#admits` has returned false.
     if (answer.status !== 'rejected') return reply(answer)
     if (attempt.needsReadForCapture) return this.#readForCapture(call, this.#quorumOf(owners))
-    // Two cases show that this put is a retry. Without a verdict, the rejection was not this
-    // attempt's own: the put was joined to an earlier attempt that is still under way here. Or the
-    // read has found the write at other owners. The validator would then compare the write with its
-    // own result, and might refuse what is stored already. So the client is told to try again
-    // later.
+    // A retry of a put may be rejected although the write is fine, so its client is told to try
+    // again later. There are two such cases. If there is no verdict, this put was joined to an
+    // earlier attempt that was still under way here, and the rejection is that attempt's. If the
+    // read has found the write at other owners, the validator has compared the write with its own
+    // result, and its verdict must not refuse what is stored already.
     const isRetry = verdict === undefined || writeOf(read.record, put.request) !== undefined
     if (isRetry) return reply({ ...nothingWritten, status: 'overloaded' })
     if (ownersToRead > read.owners) return this.#readAndCoordinate(call, ownersToRead)

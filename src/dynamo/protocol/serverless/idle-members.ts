@@ -25,7 +25,10 @@ import { codecOf, list, part, peer, rowCodec, text, uint } from '../wire/fields.
 export const idleMembersKey: Uint8Array = metaKey('idle-members')
 
 const idleMember = codecOf('an idle member', { peerId: peer(1), run: text(2, 64) })
-/** The stored mark: the time at which it was made, and the run of each browser that was absent. */
+/**
+ * The stored mark: the run of each browser that was absent, and when the mark was made. `countedMs`
+ * is the cluster time that this peer has counted itself, without its jumps to the time of others.
+ */
 const idleMembersRow = rowCodec('the idle members', {
   countedMs: uint(1),
   members: list(part(2, 'IdleMember', idleMember), membersMax)

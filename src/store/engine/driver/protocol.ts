@@ -217,8 +217,9 @@ export class Protocol {
   }
 
   /**
-   * True if a read's answer may lack acknowledged writes. That is so, for example, if the only
-   * owner that has `replied` is this browser, which may have missed writes while it was closed.
+   * True if a read's answer may lack acknowledged writes. `replied` lists the peers that have
+   * answered. For example, the answer is unproven if the only owner among them is this browser,
+   * which may have missed writes while it was closed.
    */
   isUnproven(key: Uint8Array, replied: readonly string[]): boolean {
     if (!replied.includes(this.peerId)) return false

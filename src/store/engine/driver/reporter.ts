@@ -102,6 +102,8 @@ export function reporter(
         connectivity.changed()
         return events.emit('members:known', { members: ringPeer.view.size })
       case 'cluster-rebuilt':
+        // The servers that had this device's writes are gone, so that counts as a restore from a
+        // backup of time 0, which has none of those writes.
         connectivity.onRestore?.({ atMs: 0, backupAtMs: 0 })
         return options.logger.warn(
           'The servers that this device knew are gone, ' +
@@ -113,6 +115,8 @@ export function reporter(
       case 'revoked':
         return events.emit('peer:revoked', { peer: event.peer })
       case 'cut-off':
+        // An operator has ended the tickets that this client got until `atMs`, so it fetches a new
+        // one.
         return tickets?.cutOff(event.atMs)
       case 'ring-changed':
         connectivity.changed()

@@ -25,8 +25,9 @@ export interface Relinking {
   /** Goes on with the options of the new invite. The next leader gets the open calls again. */
   follow(options: PeerOptions): void
   /**
-   * Call before the peer is stopped because of the new invite. Its open calls are then answered by
-   * the peer of the new invite, while its own `options` stay as the app has seen them.
+   * The alternative to `follow`, for a tab that is about to stop its `Peer` because of the new
+   * invite. The calls that are still open are answered under the new invite. Unlike `follow`, this
+   * leaves the `EngineLink`'s `options` as the app has seen them, and calls no listeners.
    */
   finishUnder(options: PeerOptions): void
   /** Each of these is called within `follow`. */
@@ -54,7 +55,9 @@ export interface EngineLink {
   listen(name: string): void
   sync(scope: CheckedScope): Live<SyncState>
   refused(): Live<readonly RefusedWrite[]>
-  /** `undefined` in a follower, which has to make the call `group`. */
+  /**
+   * The state for `peer.group()`. A follower tab gets `undefined`, and must use `call('group')`.
+   */
   group(): GroupState | undefined
   stop(): Promise<void>
   /** Only a peer that tabs share can go on under its group's new invite link. */
