@@ -32,8 +32,9 @@ export interface State {
 }
 
 /**
- * What a proposer knows beside the value. The round number of a `Proposer`'s ballot counts the
- * rounds of all proposers.
+ * What `change` is told beside the value: the ballot of this round, and the value's lineage. With a
+ * `Proposer`, each ballot's round number is one above the last promise, so it counts the rounds of
+ * all proposers of the key.
  */
 export interface Round {
   readonly ballot: Ballot

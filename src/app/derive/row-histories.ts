@@ -25,7 +25,11 @@ interface DeriveHooks extends PeerHooks {
 
 export const deriveHooksOf: (peer: Peer) => DeriveHooks = hooksOf
 
-/** The keys that the rows of a source may ever have had, also by way of another derived list. */
+/**
+ * Returns the keys, in collections with a history, that rows of the source `[list, id]` may ever
+ * have had. `derived` has the app's views, each of which reads the collection `from` and writes the
+ * collection `into`. A row can be the source of another view, so this recurses for each row.
+ */
 export async function rowsWithHistory(
   backEnd: BackEnd,
   derived: readonly (readonly [into: string, DerivedList])[],
@@ -34,11 +38,16 @@ export async function rowsWithHistory(
   const { collections } = backEnd.model
   const [collection = ''] = list.split(':')
   const isFromTeams = collections.get(collection)?.audience === 'team'
+  // `scope` is the source's team, or `ownList` (the empty text) for a collection outside teams.
+  // `path` has the subscopes below that, such as `2027-03` in `visits.in('firm').in('2027-03')`.
   const [scope = ownList, ...path] = isFromTeams ? scopesOf(list) : [ownList, ...scopesOf(list)]
+  // The recursion leaves out the views of this collection, so that a cycle of views ends.
   const others = derived.filter(([, { from }]) => from !== collection)
   const rows: EntryKey[] = []
   for (const [into, { from, subgroups = false }] of derived) {
+    // A view covers entries in subscopes only if it has the option `subgroups`.
     if (from !== collection || (path.length > 0 && !subgroups)) continue
+    // If a view reads several lists, a row's id begins with its source's list, as in `firm:ID`.
     const rowId = isFromTeams || subgroups ? prefixOfPath([scope, ...path]) + id : id
     for await (const target of targetsOf(backEnd, into, scope)) {
       if (collections.get(into)?.history !== undefined) rows.push([target, rowId])
@@ -48,6 +57,7 @@ export async function rowsWithHistory(
   return rows
 }
 
+/** The lists of the collection `into` that may have had a row for a source in `team`. */
 async function* targetsOf(backEnd: BackEnd, into: string, team: string): AsyncGenerator<string> {
   const { model, signal } = backEnd
   const { audience, history } = model.collections.get(into) ?? {}

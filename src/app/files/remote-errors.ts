@@ -32,9 +32,10 @@ export function errorOf(status: number, text: string): StoreError {
         'Raise its limit on bodies, such as client_max_body_size of nginx.',
       { isOfProxy: true }
     )
-  // An app's own middleware may refuse with a status alone, and no JSON. `isOfGuard` marks that, so
-  // that a session can check whether the login has ended. But a 403 with an HTML page comes from a
-  // proxy or a login, and does not count as the app's refusal.
+  // The answer has no error of the handler. An app's own middleware in front of the handler (a
+  // *guard*) may refuse with a status alone. `isOfGuard` marks that, so that the page's session can
+  // check whether the login has ended. But a 403 with an HTML body is taken for the page of a proxy
+  // or a login portal, and counts as a network error.
   const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
   return isRefusal
     ? error(`The request for the file was answered with ${status}.`, { isOfGuard: true })

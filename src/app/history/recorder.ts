@@ -1,11 +1,11 @@
 /**
- * Makes the history record, a row of the audit log, that is committed atomically with a write. This
- * runs synchronously in the write's coordinator, so it cannot wait for a read. A record that needs
- * one is left to the job queue, from which a back end writes it a moment later (`README.md`). A
- * *burst* of keystrokes shares one record.
+ * Makes the *history record* of a write, which is a row of the audit log. Normally the record is
+ * committed atomically with the write. This code runs synchronously in the write's coordinator, so
+ * it cannot wait for a read. If a record needs a read, it is left to the job queue, from which a
+ * back end writes it a moment later (`README.md`).
  *
- * The first keystroke of a burst makes a record, and each further one rewrites it. A burst ends
- * after a pause, or when somebody else edits the entry.
+ * A *burst* of keystrokes shares one record: the first keystroke makes it, and each further one
+ * rewrites it. A burst ends after a pause, or when somebody else edits the entry.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -25,7 +25,11 @@ import { encoded, recordIdOf, recordOf, type RecordedChange } from './record.ts'
 import { historyRecordsOf, type HistoryRecord } from './stored.ts'
 import { extended, isTyped, typingPauseMsMax } from './typing.ts'
 
-/** A burst of typing in one entry, as of its last keystroke. */
+/**
+ * A burst of typing in one entry, as of its last keystroke. `sortKey` is that keystroke's place
+ * among the entry's changes, and `at` its time. `source` identifies the writer and the replica that
+ * coordinated the write, and is the same for all keystrokes of a burst.
+ */
 interface Burst extends Pick<RecordedChange, 'sortKey' | 'at' | 'source'> {
   readonly recordKey: Uint8Array
   /** The entry's version. A write that finds another version comes after somebody else's edit. */

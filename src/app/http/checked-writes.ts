@@ -27,8 +27,8 @@ export async function checkOf(call: Call, key: Uint8Array): Promise<Check | unde
       'ERR_DEFERRED',
       "The peer of this handler lacks the app's model, so it cannot check this write."
     )
-  // With several servers, the local copy will not do, because the entry may have changed at the
-  // others.
+  // The write is validated against the entry as it is now. With several servers, the entry may have
+  // changed at another one, so two replicas are read and not only the local one.
   const r = peer.members().filter(({ durable }) => durable).length > 1 ? 2 : undefined
   const read = await call.withReadPermit(() =>
     peer.get(key, { r, timeoutMs: target.options.timeoutMs })

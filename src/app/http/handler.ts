@@ -30,9 +30,10 @@ import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
 const urlLengthMax = 16 * 1024
 /**
  * The size of a read shows only when its result is in memory, which is too late to refuse it. So
- * only a few reads begin at a time. A large answer keeps its permit for a moment, while its client
- * takes the first parts. Every permit expires after `permitMs`, so that a read which waits for a
- * silent owner holds up no other.
+ * only a few reads may begin at a time, each under a permit. A read with a small answer returns its
+ * permit at once. Any other permit is returned `permitMs` after its read began. That gives the
+ * client of a large answer a moment to take the first parts, and a read that waits for a silent
+ * owner holds up no other.
  */
 const readPermitsMax = 8
 const permitMs = 5
@@ -235,7 +236,8 @@ function preflightReply({ headers }: Request, operations: Operations): Reply {
     'access-control-allow-methods': methodsOf(operations),
     'access-control-allow-headers': headers.get('access-control-request-headers') ?? '',
     'access-control-max-age': '600',
-    // A merge patch is made to what a GET gives. The route of conflicts has a body of its own.
+    // `Accept-Patch` advertises JSON Merge Patch, which changes the value that a GET of the same
+    // URL returns. The route for conflicts has a PATCH with another kind of body, and no GET.
     ...('PATCH' in operations && 'GET' in operations && acceptPatch)
   }
   return { status: 204, headers: allowed, body: undefined }

@@ -36,6 +36,8 @@ export const untyped: CollectionOptions<unknown> = {
   codec: { encode: bytes => bytes as Uint8Array, decode: bytes => bytes },
   checkMerge: false,
   merge: (values, siblings) => {
+    // `readableValues` guesses what the siblings are, such as encrypted bytes, the `entry` of a
+    // data type, or plain `json`. Only a single result of the last two kinds can be served.
     const [only, ...others] = readableValues(siblings)
     if (only?.kind === 'encrypted')
       throw new StoreError(
@@ -46,6 +48,7 @@ export const untyped: CollectionOptions<unknown> = {
       throw unreadable('has concurrent values, and the server does not know how to merge them')
     if (only?.kind !== 'entry' && only?.kind !== 'json')
       throw unreadable('is not JSON, or has a number that JavaScript would round')
+    // This throws if parsing has rounded a long number, so that no client gets an altered value.
     if (only.kind === 'json') mustBeAsStored(values[0] as Uint8Array, only.value)
     return new Guessed(only)
   }

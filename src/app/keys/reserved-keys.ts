@@ -7,11 +7,17 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 
-/** Each value is a whole name, or the beginning of many names. A number is that of a format. */
+/**
+ * Each value is a whole name, or the prefix of many names. A number in a name, such as the 1 in
+ * `@derived.1.`, is the version of the format that is stored there.
+ */
 export const reservedKeys = {
   /** Inboxes, decisions, steps and answers (`action-keys.ts`). */
   actions: '@actions',
-  /** Users and logins. The core has the name, because a grant of all keys leaves these out. */
+  /**
+   * Users and logins. This name is defined in `dynamo/core`, because the check of grants must know
+   * it: even a grant of all keys does not cover the accounts.
+   */
   accounts: accountsPrefix,
   /** The checkpoints and reverse indexes of derived lists (`app/derive/README.md`). */
   derived: '@derived.1.',

@@ -1,6 +1,7 @@
 /**
- * Role-based access control: an app's declaration of who may do what, its checks, and the answers
- * that follow from it.
+ * Role-based access control. An app declares who may do what, by `defineTeams` or `defineModel`.
+ * This file validates that declaration, turns it into `CheckedRules`, and answers questions from
+ * them, such as whether a role may edit an entry.
  *
  * An *access* is `'read'`, `'own'` (also write one's own entries) or `'write'`. A model may narrow
  * `'write'` by *limits*, such as a list of fields (`limits.ts`).
@@ -78,7 +79,8 @@ export interface CheckedRules {
   readonly itemsMax: number | undefined
   readonly space: SpaceBounds | undefined
   /**
-   * Only the result of `defineModel` has this. A role with limits has the access `'write'` above.
+   * Only the result of `defineModel` has this field, which holds the roles' limits. The maps above
+   * do not show those: they list a role with limits as plain `'write'`.
    */
   readonly model?: CheckedModel
 }
@@ -202,8 +204,8 @@ export function entriesOf(given: unknown, where: string, problem: Problem): Entr
 }
 
 /**
- * A name has no `:` or `/`, because a grant for `tasks` also covers `tasks:x` and `tasks/x`. It
- * does not begin with `@`, as the library's own lists do.
+ * A name has no `:` or `/`, because a grant for `tasks` also covers `tasks:x` and `tasks/x`. Nor
+ * may it begin with `@`, which is reserved for the library's own lists.
  */
 const isValidName = (name: string): boolean =>
   /^[^@:/][^:/]*$/.test(name) && name.isWellFormed() && utf8Bytes(name) <= teamLimits.ruleNameBytes
@@ -237,7 +239,8 @@ export function unlimitedAccesses(
 ): Accesses {
   const isLimited = (name: string): boolean => {
     const limits = rules.model?.collections.get(name)?.limits.get(role)
-    // A role that may delete every entry may also delete every file, and so is not limited here.
+    // A role that may delete entries, with no `if` function to restrict which ones, may also delete
+    // every file. Its other limits do not matter here.
     return limits !== undefined && (!limits.delete || limits.if !== undefined)
   }
   return new Map(
@@ -293,6 +296,8 @@ export function allows(
       'ERR_OPTIONS',
       "can takes 'read', 'add', 'edit', 'delete', or for a team 'manage'."
     )
+  // An entry's id ends in the name of its author, as in `x7~ada`. With the access `'own'`, Ada may
+  // add entries, and may change only those whose ids end in her name.
   if (access === 'own') return entry === undefined ? verb === 'add' : userOfId(entry.id) === user
   return access === 'write' && rules.model?.allows(collection, user, role, question) !== false
 }

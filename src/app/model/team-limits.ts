@@ -7,15 +7,19 @@ export const teamLimits = {
   membersBytes: 768 * 1024,
   invitations: 100,
   /**
-   * A removed member is banned from the invitation links that were open then. A team keeps this
-   * many bans. Past that, the oldest bans are dropped, together with the links that they guard.
+   * When Ben is removed, he is banned from the invitation links that are open at that moment, so
+   * that he cannot rejoin by one. A team keeps this many bans. Past that, the oldest bans are
+   * dropped, and the links that they applied to are closed.
    */
   barred: 2000,
   nameBytes: 1024,
   /** The length of the name of a collection or a role. */
   ruleNameBytes: 32,
   collections: 100,
-  /** Grants that a ticket keeps free for the app's own. */
+  /**
+   * A ticket holds a limited number of grants. Teams leave this many for the grants that the app's
+   * `login` adds.
+   */
   ownGrants: 64,
   invitationMsDefault: 7 * dayMs,
   invitationMsMax: 366 * dayMs,

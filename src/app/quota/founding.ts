@@ -15,7 +15,10 @@ import { membershipsIn } from '../members/stored.ts'
 /** A user's slots: the teams that she has created, each with the time of its reservation. */
 type Founded = readonly (readonly [team: string, atMs: number])[]
 
-/** A slot is reserved before its team has a list of members, and lasts this long without one. */
+/**
+ * A slot is reserved before its team is created. So a team without a list of members counts as
+ * still being created for this long, and after that as deleted.
+ */
 const foundingMs = 600_000
 const dayMs = 86_400_000
 /**
@@ -36,13 +39,15 @@ export async function reserveTeamSlot(
   if (foundedMax === 0) return 'no founding'
   const key = `${reservedKeys.teamState}founded:${hashOf(user)}`
   const nowMs = Math.floor(realEnvironment.wallMs())
-  // The user may have founded teams before the app had this quota. They get their slots here.
+  // The user may have founded teams before the app had this quota. They get their slots here. A
+  // team's id names its founder, and `generationOf` is defined only if that is this user.
   const foundedEarlier = membershipsIn(await memberships.rowsOfUser(user))
     .filter(({ id }) => generationOf(id, user) !== undefined)
     .map(({ id }) => [id, 0] as const)
   const slots = await agree<Founded>(peer, key, (old = []) => [
     ...new Map([...foundedEarlier, ...old])
   ])
+  // Deleting a team does not update the slots, so each slot's team is looked up here.
   const deletedTeams = new Set<string>()
   await forEachConcurrently(slots, requestsAtOnce, async ([id, atMs]) => {
     const rows = await memberships.rowsOfTeam(id)

@@ -1,7 +1,8 @@
 /**
- * Charges uploads to quota accounts. It implements the port `TeamQuotas` of the file handler, which
- * knows users and groups of files, but no teams. A team's *group* is named `COLLECTION:TEAM`, and
- * `counts` keeps the usage of each account.
+ * Charges uploads to quota *accounts*, such as `team:ID` for all that one team stores. It
+ * implements the port `TeamQuotas` of the file handler, which knows users and *groups* (named sets
+ * of files), but no teams. A team's group is named `COLLECTION:TEAM`. `counts` measures the usage
+ * of each account, and keeps the results in its `ledger`.
  */
 import { segmentOfUser } from '../../files/reference.ts'
 import type { TeamQuota, TeamQuotas } from '../files/server/usage.ts'
@@ -24,6 +25,7 @@ const teamsCheckedMax = 32
 export function spacesOf(memberships: Memberships, counts: Counts | undefined): TeamQuotas {
   return {
     prepare: async group => {
+      // `quotaOfGroup` cannot wait, so a team that the ledger lacks is measured here first.
       await counts?.ledger.loaded
       const team = teamOfGroup(memberships, group)
       if (team !== undefined && counts?.ledger.get(`team:${team}`) === undefined)
@@ -78,6 +80,7 @@ async function inaccessibleBytes(
   let inaccessible = 0
   await forEachConcurrently(largest, requestsAtOnce, async ([team, sum]) => {
     const roles = [...(await rolesIn(memberships.peer, team))]
+    // `user` is in the form that a file's path has, so each member's name is converted to it.
     const role = roles.find(([member]) => segmentOfUser(member) === user)?.[1]
     const accesses = accessesOfRole(memberships.rules, role)
     // An id without members is no team, and its files still count. Otherwise a user could escape

@@ -49,6 +49,8 @@ class EarlyRows<Value> {
     this.#rendered = rendered
     this.#entries = rendered.entries
     this.#edited = cell(firstValue(rendered))
+    // The rows were rendered for one user. Once the page learns that she is no longer logged in
+    // (`isUserGone`), it hides them, and shows the state of a list that is not loaded yet.
     const nothing = 'id' in rendered ? unknownEntry : unknownEntries
     this.shown = following([this.#edited, pageLogins], () =>
       isUserGone(rendered) ? nothing : this.#edited.snapshot()

@@ -13,10 +13,13 @@ import { printableJson } from '../../store/support/escape.ts'
 const warned = /* @__PURE__ */ new RecentMap<string, true>(1024)
 
 /**
- * Returns the rows that JSON can carry, and leaves the others out with a warning. Any user can
- * store JSON that is nested too deeply, or has the number `1e999`, and that must not break the
- * page. But if all rows fail, and one for another reason, such as a codec that gives a `Date`, the
- * app has a mistake, and this throws.
+ * Returns the rows that JSON can carry, and leaves the others out with a warning. A row can fail
+ * for two kinds of reason:
+ *
+ * - Its stored JSON is nested too deeply, or has a number like `1e999`. Any user can store that, so
+ *   it must never break the page.
+ * - The app has a mistake, such as a codec that gives a `Date`. This function throws such an error
+ *   if no row at all is left, so that the developer notices.
  */
 export function plainEntries<Value>(
   list: string,
@@ -53,5 +56,6 @@ function plainRemarks<Value>(remarks: Remarks<Value>): Remarks<Value> {
   }
 }
 
+/** True for an error that stored JSON can cause, even if the app has no mistake. */
 const mayBeOfJson = ({ code, message }: StoreError): boolean =>
   code === 'ERR_VALUE_TOO_DEEP' || message.endsWith('Infinity, which JSON cannot hold.')

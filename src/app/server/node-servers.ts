@@ -146,7 +146,8 @@ export class NodeServers {
     onClosed: ((error?: Error) => void) | undefined
   ): Promise<void> {
     await this.#handlers.stop().catch(() => undefined)
-    // A device would keep a connection busy with its attempts to come back.
+    // The server closes only when its last connection has ended. A device that keeps trying to
+    // reconnect would reuse its keep-alive connection, and so hold the server open.
     server.closeIdleConnections()
     onClosed?.(await closed)
   }
@@ -166,7 +167,10 @@ export class NodeServers {
   }
 }
 
-/** Express and Vite take the path of a mount off the URL, and keep the whole one. */
+/**
+ * The request's whole path. For a handler that is mounted below a path, Express and Vite cut that
+ * path off `url`, and keep the whole URL in `originalUrl`.
+ */
 function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): string {
   return (request.originalUrl ?? request.url ?? '').split('?', 1).join()
 }

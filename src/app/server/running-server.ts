@@ -38,8 +38,9 @@ export interface Store {
   readonly keyMadeAtMs?: number | undefined
   /**
    * True if the server also admits the devices that have data from an earlier key of this app. A
-   * server makes a new key when it starts on an empty folder. While that may be because its volume
-   * is lost, this is false, so that those devices are not shown empty lists.
+   * server makes a new key when it starts on an empty folder, and the folder may be empty only
+   * because its volume is lost. As long as that is possible, this is false. Those devices would
+   * otherwise sync with the empty store, and show empty lists.
    */
   readonly takesAllDevices: boolean
   readonly uploads: string
@@ -50,7 +51,10 @@ export interface Store {
   isReady(): boolean
   /** Staggers reconnects: counts a tab that is about to connect, and returns its delay. */
   tabWaitMs(): number
-  /** Makes the command line's bulk writes wait while many jobs and hooks do (`backlog`). */
+  /**
+   * Applies backpressure to the command line's bulk writes: they wait while `backlog`, the number
+   * of waiting jobs and hooks, is high.
+   */
   paceImportsBy(backlog: () => number): void
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
   close(): Promise<void>

@@ -18,16 +18,19 @@ const nameOf = (cluster: string, authority?: string): string =>
   `dynamesh-signing-out-${toHex(utf8(cluster))}${authority === undefined ? '' : `-${toHex(utf8(authority))}`}`
 
 /**
- * Sets the cookie of the app at `url`, or removes it if `user` is `undefined`. If it is the only
- * app of this cluster name that the browser knows, the cookie has the *plain* name, without an
- * authority.
+ * Sets the cookie of the app at `url`, or removes it if `user` is `undefined`.
+ *
+ * One origin may have several apps with the same cluster name, such as `/shop/` and `/club/`, and
+ * they share their cookies. If this browser knows only one such app, the cookie has the *plain*
+ * name, without an authority. Otherwise each app puts its authority into the name, so that a
+ * sign-out of the shop does not affect the club.
  */
 export function markSigningOut(url: string, cluster: string, user: string | undefined): void {
   const apps = appsOf(cluster)
   if (apps.every(app => app.url === url)) return setCookie(nameOf(cluster), user)
   const own = apps.find(app => app.url === url)
-  // The app that this browser met first has no `suffix`. It may have set the plain cookie while it
-  // was the only one.
+  // An empty `suffix` marks the app that this browser met first. That app may have set the plain
+  // cookie while it was the only one, so the plain cookie is removed here.
   if (own?.suffix === '') setCookie(nameOf(cluster), undefined)
   if (own !== undefined) setCookie(nameOf(cluster, own.authority), user)
 }

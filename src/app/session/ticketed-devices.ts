@@ -4,9 +4,9 @@
  * It is a list in the cluster, so all app servers share it, and its items expire after their
  * tickets.
  *
- * Time is cut into *periods* of one ticket lifetime, and an item's id is `peerId:period`. A device
- * is *unlisted* if the write of its item has failed, as on full servers. Only this process then
- * remembers it.
+ * Time is cut into *periods* of one ticket lifetime, and an item's id is `peerId:period`. The write
+ * of an item can fail, for example because the servers' storage is *full*. The device is then
+ * *unlisted*: it is missing from the list, and only this process remembers it.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -17,9 +17,10 @@ import { majorityOf } from '../agree/paxos.ts'
 import { HttpError } from '../http/failures.ts'
 
 /**
- * The limits on a user's devices: `connected` to one server by default, and at `most` in all. A
- * user can make up peer ids. Each can hold one of a server's connections, and adds a row to its
- * table of revoked tickets at every `renew`.
+ * The limits on a user's devices: `connected` to one server by default, and at `most` in all. They
+ * are needed because a user can make up any number of peer ids. Each id can hold one of a server's
+ * connections, and adds a row to the servers' table of revoked tickets whenever her tickets are
+ * ended (`endTickets`).
  */
 export const devicesOfUser = { connected: 100, most: 1000 } as const
 /** How long a ticket lasts whose device the servers could not record. */

@@ -10,7 +10,11 @@ import { isTeamId } from '../model/ids.ts'
 import { teamLimits } from '../model/team-limits.ts'
 import type { TeamInviteOptions } from '../members/types.ts'
 
-/** The input of the action `@teams`. */
+/**
+ * The input of the action `@teams`, which a page sends to change a team. `found` creates the team.
+ * `invite` opens an invitation, `withdraw` cancels one, and `join` accepts one. In those three,
+ * `id` is the invitation's id.
+ */
 export type Input = { readonly team: string } & (
   | { readonly type: 'found' | 'rename'; readonly name: string }
   | {

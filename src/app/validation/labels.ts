@@ -40,10 +40,10 @@ export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean 
   ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
 
 /**
- * The holder's role for a list of a team. `scopes` is the list's name after that of its collection,
- * such as `:flat` for `tasks:flat`. With the name of the members' collection in front, it falls
- * under her grant for that team's list of members. While a change of her role is under way, she has
- * both roles, and may do what both allow.
+ * Returns the holder's role in the team that a list belongs to. `scopes` is the list's name after
+ * that of its collection, such as `:flat` for `tasks:flat`. The team's list of members is then
+ * `@team:flat`, and the label of her grant for that list is her role. While her role is being
+ * changed, the label has both roles, separated by `/`, and she may do only what both allow.
  */
 export function rolesFor(grants: readonly Grant[], scopes: Uint8Array): readonly string[] {
   const path = concatBytes(teamList, scopes)

@@ -54,7 +54,9 @@ const noLimitedRoles: readonly string[] = []
 
 /** What a server knows beyond its model and the entry. */
 interface Memory {
+  /** How deleted entries broke their schema, so that undoing such a delete is still allowed. */
   readonly deletedFaults: DeletedFaults
+  /** The fields of the app's other models, to tell a dropped field from one of the next deploy. */
   readonly earlier: EarlierFields
 }
 
@@ -157,7 +159,8 @@ function faultOfLateEdit({ after, written }: CheckedWrite): string | undefined {
   if (own?.value === undefined) return undefined
   // Each sibling lists the writes that it supersedes. Ben's edit and the move's tombstone both
   // supersede the job as it was before the move, so their lists share a write. A new entry under
-  // the same id shares none, and is allowed.
+  // the same id shares none, and is allowed. A list may also have a marker with the entry's
+  // creation time (`isBeginning`), which is no write, and so is skipped.
   const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
     superseded.some(
       moved =>

@@ -2,9 +2,12 @@
  * The edits of a Yjs document are the items of a list, its *log*. This file names that list after
  * the document's key.
  *
- * The name is the key's path and a colon, followed by a marker. So every grant that covers the key
- * covers the log too. The keys `'a/b'` and `['a', 'b']` have the same path, so the marker of a
- * two-part key ends with the length of its first part: `a/b:@yjs` and `a/b:@yjs.1`.
+ * The name is the key's *path*, followed by `:@yjs`. The path of a plain key is the key itself, and
+ * that of `['a', 'b']` is `a/b`. A grant for a path also covers what follows it after a colon, so
+ * every grant that covers the key covers the log too.
+ *
+ * The keys `'a/b'` and `['a', 'b']` have the same path. So for a two-part key, the name ends with
+ * the length of the first part, and their logs are `a/b:@yjs` and `a/b:@yjs.1`.
  */
 import { concatBytes, toHex, toMapKey } from './bytes/bytes.ts'
 import { encodeUtf8 } from './bytes/codec.ts'

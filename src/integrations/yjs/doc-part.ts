@@ -1,7 +1,12 @@
 /**
- * Reports a document's unsaved edits to its peer as a `DevicePart`, a component whose unsent work
- * counts in the device's sync state. The outbox counts the edits that it has taken, so the part has
- * only those that are on no disk: for some milliseconds after a keystroke, and while saves fail.
+ * Makes the unsaved edits of a Yjs document count in the device's sync state, which an app shows as
+ * "Saving" or as an error. The peer counts the writes in its outbox by itself. Any other holder of
+ * unsent work registers with the peer as a *part* (`DevicePart`), and this class is the part of one
+ * document.
+ *
+ * It reports only the edits that have not reached the outbox, and so are on no disk. There are such
+ * edits for some milliseconds after a keystroke, and for as long as the `Saver`, which writes them
+ * to the peer, fails.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
@@ -39,6 +44,7 @@ export class DocPart {
   changed(): void {
     const { failures, signal } = this.#dependencies
     const error = failures.of('saving')
+    // A failure is published once for each error, so that subscribers are not told of it again.
     if (error === undefined) this.#work.set(this.#saver.hasUnsaved ? saving : noWork)
     else if (this.#work.snapshot().problems[0]?.error !== error) this.#work.set(this.#failed(error))
     // Edits that could not be saved go on counting after their editor has been closed.

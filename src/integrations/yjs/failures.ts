@@ -4,7 +4,17 @@
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 
-/** The sources of errors, the most important first. */
+/**
+ * The sources of errors, the most important first. A document is stored in the value of its *key*,
+ * and in its *log*, a list of edits.
+ *
+ * - `saving`: the peer did not take an edit.
+ * - `refusal`: the peer took an edit, and the servers have refused it.
+ * - `reading the log`, `reading the key`: the watch of either has failed.
+ * - `log value`, `key value`: a value that is stored there cannot be applied to the document.
+ * - `stranded edits`: stored edits build on text that is gone.
+ * - `compacting`: replacing many stored edits by fewer has failed.
+ */
 const sources = [
   'saving',
   'refusal',

@@ -90,6 +90,8 @@ export function useDoc(
   const name = key === undefined ? undefined : toMapKey(keyBytes(key))
   const [last, setLast] = useState<Opened>()
   const stopReason = useStopped(peer)
+  // `peer.forget()` deletes the device's data, as at a sign-out, so the open document is then
+  // destroyed too. After any other stop of the peer, it stays on the screen.
   const isForgotten = stopReason?.details['isForgotten'] === true
   const latest = useRef(onError)
   useEffect(() => void (latest.current = onError))

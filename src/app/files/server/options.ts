@@ -1,4 +1,8 @@
-/** What an application tells the handler for files, and the checks of it. */
+/**
+ * The options of `filesHandler`, the app's HTTP endpoint for files, and their validation. A *group*
+ * is here a named set of files with common access rights, such as `board:42`, and not a cluster of
+ * browsers.
+ */
 import { grantsKey } from '../../../dynamo/core/members/grants.ts'
 import { grantOf } from '../../../store/support/grant-input.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'

@@ -23,7 +23,10 @@ export function giveBack(writer: Writer): void {
   idle.push(writer)
 }
 
-/** A copy of what a borrowed writer holds, in `pooledBytes`. The writer is given back. */
+/**
+ * Copies what a borrowed writer holds, and returns the writer to the pool. A small copy shares its
+ * buffer with other small arrays (`pooled-bytes.ts`), so it must not be handed to a user.
+ */
 export function finishBorrowed(writer: Writer): Uint8Array {
   const bytes = pooledCopy(writer.view())
   giveBack(writer)

@@ -1,7 +1,8 @@
 /**
  * The limits of options, calls and values. A page has them before its engine has loaded. A limit
  * marked *wire* is part of the wire contract, and the same for all peers. The glossary in
- * `dynamo/README.md` defines sibling, context, dot and actor.
+ * `dynamo/README.md` defines sibling, context, dot and actor. A *loose dot* is a write that a
+ * context lists by itself, because the context lacks an earlier write of the same actor.
  *
  * The later limits are those of the data types (CRDTs), which use some words in their own way. An
  * *entry* is an item of a collection. A *record* is there a value with fixed fields, like a struct,

@@ -3,12 +3,16 @@
  * limit marked *wire* is part of the wire contract, and the same for all peers. The glossary in
  * `dynamo/README.md` defines the terms.
  *
- * Some more words: A *lane* is one of a connection's two send queues, for requests and for bulk
- * transfers. The *muxer* carries several streams over one connection. A *host* is here a machine or
- * an IP address, and not the host of a room. A *gateway* is the server through which a client
- * reaches the others. A *step* is one synchronous call of the protocol, except where it is a step
- * of an action, or a write that a model validates by itself. The *scrub* is the background scan for
- * damaged rows.
+ * The limits use some more words:
+ *
+ * - A *lane* is one of a connection's two send queues, for requests and for bulk transfers.
+ * - The *muxer* carries several streams over one connection.
+ * - A *host* is here a machine or an IP address, and not the host of a room.
+ * - A *gateway* is the server through which a client reaches the others.
+ * - A *step* is usually one synchronous call of the protocol. The steps of an action are its
+ *   recorded parts. In the names `unsentStepsMax` and `retainedStepsMax`, a step is one of a key's
+ *   successive writes, which the app's model validates one by one.
+ * - The *scrub* is the background scan for damaged rows.
  */
 import { keyBytesMax } from './calls.ts'
 

@@ -46,8 +46,9 @@ export interface UnsignedMember {
   readonly durable: boolean
   readonly zone: string | undefined
   /**
-   * The weight and zone that serve until the copies have moved. On the wire it is encoded as one of
-   * the addresses (`former-placement.ts`).
+   * Set while this peer changes its weight or its zone. It has the former ones, by which requests
+   * are still routed until the copies have moved. On the wire it is encoded as one of the addresses
+   * (`former-placement.ts`).
    */
   readonly former?: Placement
   /** The random id of the peer's storage. It changes when the storage is emptied or rolled back. */
@@ -184,7 +185,10 @@ export function isTransientClient(member: UnsignedMember): boolean {
   )
 }
 
-/** True for a member with a weight, or one that is still handing its copies over to have none. */
+/**
+ * True for a member with a weight above 0, and for one that has changed its weight to 0 and is
+ * still handing its copies over.
+ */
 export function storesData({ weight, former }: UnsignedMember): boolean {
   return weight > 0 || former !== undefined
 }

@@ -7,13 +7,18 @@
  * (`token.ts`). So a peer of weight 4 is the nearest four times as often as a peer of weight 1. But
  * a partition needs N distinct peers, and the first cannot be chosen again. So beside twelve peers
  * of weight 1, the heavy peer would be among a partition's three owners only three times as often
- * as each of them, and not four times. The same happens in the coupon collector's problem, where a
- * *draw* is wasted if it hits a coupon that one has already. For all owners but the first, getting
- * m of Q partitions takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. A heavy peer needs a large m, and
- * so wastes more draws. Its head start compensates for those.
+ * as each of them, and not four times.
  *
- * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares
- * its zone: it competes within the zone for one place, where tokens alone are fair.
+ * The loss is estimated as in the coupon collector's problem. Think of a peer as making random
+ * *draws* from the Q partitions, where a draw is wasted if it hits a partition that the peer owns
+ * already. Getting m partitions then takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. That applies to
+ * all places among a partition's owners but the first. A heavy peer needs a large m, and so wastes
+ * more draws. Its head start compensates for those.
+ *
+ * The lightest peers get no head start, so rings of equal peers are unaffected. Nor does a peer
+ * that shares its *zone* (failure domain) with others. A partition takes its owners from different
+ * zones, so such a peer competes within its zone for a single place, and for one place the tokens
+ * alone are fair.
  */
 import { proportionalShares } from './proportional-shares.ts'
 

@@ -11,9 +11,11 @@
  *     message SupersededWrite { bytes request = 1; Dot dot = 2; }
  *     message Record  { Context context = 1 (always there); repeated Sibling siblings = 2; }
  *
- * An absent value is a tombstone, an empty one is a value of no bytes. A value that is elsewhere is
- * given by its size. Values are read as views of the input: copy a record to keep it longer than
- * its frame.
+ * A sibling with neither `value` nor `value_bytes` is a tombstone, whereas an empty `value` is a
+ * value of no bytes. A value may also be *elsewhere*, in a storage row of its own or at another
+ * peer. Then `value_bytes` gives only its size.
+ *
+ * Decoded values are views of the input buffer, so copy a record that must outlive that buffer.
  */
 import { covers, type CausalContext } from './causal-context.ts'
 import { Reader, type Writer } from '../bytes/codec.ts'
@@ -61,7 +63,8 @@ export function readRecord(reader: Reader): StoredRecord {
   }
   if (context === undefined) throw malformed('a record lacks its context')
   checkSiblings(context, siblings)
-  // `push` has reserved space for 16 more, which a watched list would keep for each of its items.
+  // The array is copied to its exact size. V8's `push` has reserved space for 16 more elements, and
+  // a watched list would keep that space for each of its items.
   return { context, siblings: siblings.slice() }
 }
 
@@ -70,7 +73,10 @@ export function decodeRecord(bytes: Uint8Array): StoredRecord {
   return readRecord(new Reader(bytes))
 }
 
-/** Writes what a caller has seen into the current message. */
+/**
+ * Writes a `Seen` into the current message. That is what a caller has read of a key: its context
+ * (field 1), and the latest writes with their request ids (field 2).
+ */
 export function writeSeen(out: Writer, { context, writes }: Seen): void {
   out.message(1, nested => writeContext(nested, context))
   for (const write of writes) out.message(2, nested => writeSuperseded(nested, write))

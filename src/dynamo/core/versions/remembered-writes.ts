@@ -14,8 +14,8 @@
  * - The markers of *series*, which each stand for a device's successive offline edits of the key
  *   (`series.ts`). A copy of the device's folder may send those edits again.
  *
- * Only a coordinator makes such a list, and it never changes. So peers that would choose other ids
- * still agree on all records.
+ * A write's coordinator makes its list once, and the other replicas store that list as it is. So
+ * replicas hold equal records even if they would have chosen different ids.
  */
 import { writerOf } from '../identifiers.ts'
 import { latestWritesMin, seriesMax, supersededWritesMax } from '../limits.ts'
@@ -73,8 +73,9 @@ function areUnrelated(writes: readonly SupersededWrite[]): boolean {
 }
 
 /**
- * Evicts the ids whose writer is known to have made `count` later writes. The order of a merged
- * list is only a guess, so dots decide.
+ * Evicts the ids whose writer is known to have made `count` later writes. A list that was merged
+ * from several siblings is only roughly in order. So a write counts as later only if its dot shows
+ * that: it has the same actor and a higher counter. The list's order only breaks a tie.
  */
 function followedBy(count: number): EvictionRule {
   return ({ request, dot }, at, writes) => {

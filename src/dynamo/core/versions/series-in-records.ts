@@ -1,11 +1,12 @@
 /**
  * Deduplicates offline edits at their coordinator. A *series* is a device's successive edits of one
- * key, which its outbox coalesces into one put. The put carries a high-water mark of the series
- * (`series.ts`), so an earlier edit that arrives later is recognised as superseded.
+ * key, which its outbox coalesces into one put. The put carries a *marker*, which is a request id
+ * that names the series and the number of its latest edit (`series.ts`). The record keeps that
+ * marker, so an earlier edit of the series that arrives later is recognised as superseded.
  *
  * Ada edits a note three times offline, and her laptop is backed up after the second edit. Only the
  * third is sent. Then Ben restores that backup, whose outbox sends the second edit. The record has
- * the mark of the third, so the second does not come back as a sibling.
+ * the marker of the third, so the second does not come back as a sibling.
  */
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'

@@ -50,6 +50,7 @@ export interface AbsenceDependencies extends Pick<
   RejoinDependencies,
   'io' | 'routing' | 'membership' | 'detector' | 'time'
 > {
+  /** The parts that only a peer with copies has. It is `undefined` on a client. */
   readonly member:
     | (Pick<RejoinDependencies, 'gaps' | 'graves' | 'transfer'> & {
         readonly coordinator: OpenPuts
@@ -146,6 +147,8 @@ export class Absence extends Machine<AbsenceDependencies> {
     if (member === undefined) return
     const { gaps, graves } = member
     const mayVouch = !routing.isClosed() && membership.status === 'up'
+    // `missed` lists the members that the sender is about to evict for their silence. The pong
+    // tells it which of them are still connected here.
     const seen = missed.filter(peer => detector.isConnected(peer))
     const nowMs = time.at(this.io.now)
     const gravesMs = Math.max(nowMs - graves.sinceMs, 0)
@@ -171,8 +174,8 @@ export class Absence extends Machine<AbsenceDependencies> {
   }
 
   /**
-   * Ends the doubt. The cluster time that members reported may be old by now, so no write is dated
-   * by it until a member reports its time again.
+   * Ends the doubt. The cluster time that members reported when the doubt began may be old by now.
+   * So this peer dates no write with a cluster time until a member has reported it again.
    */
   decided(): void {
     this.rejoin = undefined
@@ -271,6 +274,7 @@ export class Absence extends Machine<AbsenceDependencies> {
     const isStale =
       before === undefined ||
       timeMs - before.timeMs >= Math.min(this.#antiEntropyMs, absenceMs.checkpoint)
+    // `isShared` is false until a member has told its cluster time. The pong to this ping tells it.
     if ((isStale || !time.isShared) && this.#lastHeardFrom !== undefined)
       this.io.send(this.#lastHeardFrom, { type: 'ping', id: this.io.nextId(), timeMs, missed: [] })
     this.#confirmPutsAndSave(timeMs, isStale ? undefined : before)

@@ -11,10 +11,9 @@
  * *confirms* them, by replying that she lacks nothing. A peer that no longer owns a partition drops
  * its graves once all owners have confirmed them.
  *
- * This class has both sides. `offerTo` and `#tick` send hashes, `compared` answers them, `#fetch`
- * asks for graves, and `give` replies with them. The owner fetches the graves that it lacks, and
- * drops the writes that they bury. A peer that no longer owns a partition drops its graves once all
- * owners have confirmed them.
+ * This class has both sides. In Ada's role, `offerTo` and `#tick` send hashes, and `give` replies
+ * with graves. In Dee's role, `compared` answers the hashes, `#fetch` asks for graves, and `take`
+ * stores them.
  */
 import { backoffMs } from '../../core/backoff.ts'
 import { compareBytes, concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
@@ -202,8 +201,9 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
    */
   *take(graves: readonly Grave[]): Task<boolean> {
     const { time } = this.dependencies
-    // A *stamp* is a logical time in a context. A grave with an impossibly high one is dropped. The
-    // time at which a tombstone was reaped (`dugMs`) is capped at the present cluster time.
+    // The graves come from outside, so their times are checked. One whose context has an impossibly
+    // high logical clock (a *stamp*) is ignored. The time at which a tombstone was reaped (`dugMs`)
+    // is capped at the present cluster time.
     const plausible = graves
       .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))

@@ -77,8 +77,10 @@ export class Rights extends Machine<RightsDependencies> {
   /**
    * Returns true if the peer may hand this copy off. A *handoff* merges a finished record, without
    * the checks of a put. So a client may hand off only its own writes, and none at all if the
-   * application validates writes. (A grant with a *label* shows that it does, even if this server
-   * lacks the validator.) Devices send their writes as puts anyway.
+   * application validates writes. Devices send their writes as puts anyway.
+   *
+   * This server may lack the validator, although the application has one. The client's ticket then
+   * shows it: its grants have *labels*, which give the user's name and roles to a validator.
    */
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
     if (this.dependencies.gate.isMember(peer)) return true
@@ -111,6 +113,7 @@ export class Rights extends Machine<RightsDependencies> {
     const { gate, absence, recognition, backupFlushes, clocks } = this.dependencies
     switch (message.type) {
       case 'stray-put':
+        // The client warns that a late duplicate of one of its puts may still arrive.
         return grantsKey(this.#grantsOf(from), 'write', message.key) ? message : undefined
       case 'tickets':
         gate.renewed(from, message.ticket)
@@ -151,7 +154,10 @@ export class Rights extends Machine<RightsDependencies> {
     return undefined
   }
 
-  /** Tells a client what it lacks, and changes nothing here. */
+  /**
+   * Sends a client the member records that its view of the cluster lacks. Unlike an exchange
+   * between members, this takes nothing from the client into this peer's view.
+   */
   #answerView(client: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     const { membership } = this.dependencies
     const view = membership.shared

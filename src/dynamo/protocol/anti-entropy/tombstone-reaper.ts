@@ -111,8 +111,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * Replies to the first owner with the entries that are held here, or, to an order, with those
-   * that are gone.
+   * Answers the first owner. The reply to a question lists the tombstones that this owner could
+   * drop, and the reply to an order lists those that are gone here.
    */
   *answer(from: PeerId, message: MessageOf<'reap'>): Task {
     const { routing, isSteady } = this.dependencies
@@ -173,8 +173,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * Returns true if a delete of this cluster time is past the grace period. A delete without a time
-   * passes here, because the first owner alone tracks its age.
+   * Returns true if a delete of this cluster time is past the grace period. An undated delete
+   * always passes here. Its age is checked in `#entryIfDue`, by the first owner alone, which counts
+   * from the time when its sweep first found the delete.
    */
   #isOld(atMs: number): boolean {
     const { time } = this.dependencies

@@ -24,7 +24,9 @@ export const headsPrefix: Uint8Array = concatBytes(prefixes.log, Uint8Array.of(1
 const fields = {
   unbroken: { sinceMs: uint(1), untilMs: uint(2) },
   head: {
-    /** No state of the log counts as older: the log began then, or was truncated there. */
+    /**
+     * The time from which the log has the list's changes. It began then, or was truncated there.
+     */
     sinceMs: uint(1),
     /** When a reader last asked for the list, roughly. */
     followedMs: uint(2),
@@ -79,8 +81,9 @@ export function changeRow(prefix: Uint8Array, change: Change): BatchOperation {
 }
 
 /**
- * A row that cannot be read counts as a change that added nothing. The state hashes before it then
- * match no cursor.
+ * Decodes a change. The log finds the list's earlier hashes by subtracting each change's `added`
+ * from the present hash. An unreadable row counts as having added nothing, so the hashes before it
+ * come out wrong. They match no reader's cursor, and such a reader gets the whole list again.
  */
 export function changeOf({ key, value }: ScannedRow): Change {
   const number = key.subarray(-numberBytes).reduce((sum, byte) => sum * 256 + byte, 0)

@@ -33,10 +33,11 @@ export function servesFeed(dependencies: ReadinessDependencies, partition: numbe
 }
 
 /**
- * Returns true if this peer is about to lose the partition, and another owner stays. Say that Cyd
- * and Eve join together, and Cyd is up first. Until Eve is up too, Cyd owns partitions that are
- * meant for Eve, and nobody sends him their copies. A restart forgets that gap, so he must leave
- * their feeds to the owner that stays.
+ * Returns true if this peer is about to lose the partition, and another owner keeps it. Say that
+ * Cyd and Eve join together, and Cyd is up first. Until Eve is up too, the ring gives Cyd some
+ * partitions that are meant for Eve, and nobody sends him their copies. He knows that he has a gap
+ * there, but only until he restarts. After that, `holdsList` would be true, and he would serve
+ * incomplete lists. So he leaves those feeds to the owner that keeps the partition.
  */
 function leavesItToOthers(routing: Routing, partition: number): boolean {
   const { serving, next } = routing.rings()
@@ -54,6 +55,8 @@ export function mayLag(
   { partition, tally, lag }: ListLog
 ): boolean {
   if (isFullReplica(routing)) return false
+  // `tally.sum` is the present hash of this copy of the list. `lag.sum` was its hash when the owner
+  // `lag.behind` was found to be ahead.
   const isStillBehind = lag !== undefined && lag.sum === tally?.sum && io.now.ms < lag.untilMs
   if (isStillBehind && routing.isReachable(lag.behind)) return true
   const owners = routing.ring().owners(partition)

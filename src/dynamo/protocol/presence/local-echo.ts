@@ -1,7 +1,11 @@
 /**
- * Presence while offline. This stands in for the subscription (`room-link.ts`) of a client that
- * reaches no host. It echoes the client's own participants (*visitors*) into the local visitor
- * table, so that its tabs still see each other.
+ * Presence while offline. A room normally lives at its host, and a peer learns who is there by a
+ * subscription (`room-link.ts`), which fills the peer's *visitor table* with the participants
+ * (*visitors*). This class stands in for that subscription while the peer reaches no host. It
+ * echoes the peer's own visitors into the table, so that its tabs still see each other.
+ *
+ * `holder` is the room on this peer, which has the table. A *stay* is the session of one of this
+ * peer's visitors in the room.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { visitorsOfPeerMax } from '../../core/limits.ts'

@@ -31,7 +31,8 @@ export const graveTimesRow = rowCodec('the times of graves', {
 
 /**
  * Makes the grave of a deleted record. `place` is the ring position of its key, and `dugMs` the
- * cluster time of the reaping. Any values that its tombstone hides are left out.
+ * cluster time of the reaping. The grave keeps the record's context and its tombstones, and no
+ * sibling that still has a value.
  */
 export function graveOf(
   place: Position,

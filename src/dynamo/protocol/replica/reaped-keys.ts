@@ -68,8 +68,9 @@ export class ReapedKeys extends Machine {
   }
 
   /**
-   * Call when another peer holds a record that was reaped here. The reaper gets it from {@link
-   * takeHeldElsewhere}, and tries again.
+   * Call when another peer still holds a tombstone that was reaped here. The reaper
+   * (`../anti-entropy/tombstone-reaper.ts`) collects such keys by {@link takeHeldElsewhere}, and
+   * asks the owners once more to drop them.
    */
   heldElsewhere(key: Uint8Array, record: StoredRecord): void {
     const reaped = this.#current(key)
@@ -89,7 +90,10 @@ export class ReapedKeys extends Machine {
     return held
   }
 
-  /** True when the record with this hash was reaped here lately, or is covered by one that was. */
+  /**
+   * True when the record with this hash was reaped here lately, or is covered by one that was. If
+   * the owners reap that record again, this peer can then agree although it no longer stores it.
+   */
   holds(key: Uint8Array, hash: string): boolean {
     return this.#current(key)?.hashes.has(hash) === true
   }

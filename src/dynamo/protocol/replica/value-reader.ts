@@ -38,8 +38,9 @@ export class ValueReader extends Machine<{
 
   /**
    * Call when the row of a value is gone or damaged. If the key's record still refers to that row,
-   * the record forgets the write, so that another owner's copy can bring it back. Otherwise the row
-   * is only deleted.
+   * the write is removed from the record's siblings and from its context. A context that still
+   * covered it would make another owner's copy look superseded, and the value could never come
+   * back. If the record does not refer to the row, the row is only deleted.
    */
   lose({ key, dot }: { readonly key: Uint8Array; readonly dot: Dot }): Task<boolean> {
     return this.dependencies.replica.update(key, row => {

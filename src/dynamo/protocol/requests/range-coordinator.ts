@@ -63,12 +63,13 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
 
   /**
    * True if the read should go on waiting for the gateway's values, because two digests can make a
-   * quorum before the gateway has replied. Values that are still missing after its reply, as those
-   * of a large item are, are left to the caller.
+   * quorum before the gateway has replied. Some values may be missing even after its reply, such as
+   * those of a large item. The store, which has asked for this page, fetches those afterwards.
    */
   protected fetchesValues(): boolean {
     if (this.#valuesFrom === undefined || this.#hasGatewayRefused) return false
-    // The caller needs the other half of its time to read the page again.
+    // The wait ends at half of the timeout. If the gateway is still silent then, the store needs
+    // the other half to get the values from the other owners.
     const halfTimeMs = (this.startedMs + this.deadlineMs) / 2
     if (this.nowMs >= halfTimeMs) return false
     this.reviewBy(halfTimeMs)
@@ -86,8 +87,10 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
     const ofOwners = [...this.#pages.values()].filter(
       ({ status, hasGaps }) => status === 'ok' && !hasGaps
     )
-    // A partition is *orphaned* if its earlier owners were evicted before they had handed it over.
-    // Its lists are then not reported as complete.
+    // A partition is *orphaned* if its earlier owners were evicted before they had handed it over,
+    // so its lists may lack items. This peer notes whether that is so, and then does not report
+    // those lists as complete. Only the word of owners that await no further copies (`ofOwners`)
+    // counts.
     if (ofOwners.length > 0)
       this.dependencies.orphans.record(
         this.partition,
@@ -97,6 +100,10 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
     return { kind: 'range', ...quorum, ...page, hadDigests: this.#valuesFrom !== undefined }
   }
 
+  /**
+   * Returns the gateway if this peer is a client and its gateway is one of several owners. It is
+   * recognised as an owner that the client reaches directly, and not through another server.
+   */
   #owningGateway(): PeerId | undefined {
     const { gate, neighbourhood, routing } = this.dependencies
     if (!gate.isClient || this.owners.length < 2) return undefined
@@ -135,6 +142,7 @@ function pageOf(
   }
   const names = [...copies.keys()].sort().filter(isWithinPage)
   const page = (isBackwards ? names.reverse() : names).slice(0, limit)
+  // `isHere` will say of each entry whether this peer's own replica holds all of the merged record.
   const localRecords = new Map(localEntries.map(({ key, record }) => [toMapKey(key), record]))
   const entries = page
     .flatMap(name => copies.get(name) ?? [])

@@ -92,7 +92,10 @@ export class MemberPeer extends CommonPeer {
   readonly member: MemberPeer = this
   readonly quotas: Quotas = new Quotas(this)
   readonly rights: Rights = new Rights(this)
-  /** Issues revocations and cutoffs, if this peer has an operator's ticket. */
+  /**
+   * With an operator's ticket, this revokes peers, and issues *cutoffs*, which end the tickets that
+   * a client has got so far.
+   */
   readonly operator: Operator = new Operator(this)
   /** The presence rooms that live in this peer's memory. */
   readonly hosting: Hosting = new Hosting(this)
@@ -402,9 +405,10 @@ export class MemberPeer extends CommonPeer {
   }
 
   /**
-   * Called when the disk turns out to be an older state of itself. That happens when a snapshot of
-   * it was restored. It has lost dots and copies, and nothing tells which. So this peer writes
-   * under the new id `replica`, and asks the other owners for all its partitions again.
+   * Called when the disk turns out to be an older state of itself, as after the restore of a
+   * snapshot. The disk then lacks some copies, and nothing tells which, so this peer asks the other
+   * owners for all its partitions again. Its counters have gone back too, and would give a new
+   * write the dot of an earlier one. So from now on it writes under the new id `replica`.
    */
   rolledBack(replica: ReplicaId): void {
     this.operations.mintingId = replica

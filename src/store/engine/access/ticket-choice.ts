@@ -33,11 +33,15 @@ export function rightsLost(
 ): number {
   // A grant is lost unless the remaining grants cover its keys. `keepsReading` makes that test, but
   // only for the right to read. So `grantsWith` presents the grants of either right as grants to
-  // read. A grant for presence rooms must remain with the very same prefix.
+  // read.
   const countLost = (right: Right): number => {
     const remaining = grantsWith(after, right)
-    // `keepsReading` ignores grants for rooms, so their prefixes are compared here.
+    // `keepsReading` ignores grants for presence rooms. Such a grant counts as kept only if one
+    // with the very same prefix remains.
     const rooms = new Set(remaining.filter(isForRooms).map(({ prefix }) => toMapKey(prefix)))
+    // A grant's `ending` is an author suffix, such as `~ada`, which limits its writes to Ada's own
+    // entries. So for writing, a remaining grant with a suffix can cover only grants with the same
+    // suffix. This returns the remaining grants that can cover a grant with this `ending`.
     const grantsCovering = (ending: Uint8Array | undefined): readonly Grant[] =>
       remaining.filter(
         grant =>
@@ -45,9 +49,7 @@ export function rightsLost(
           grant.ending === undefined ||
           (ending !== undefined && equalBytes(grant.ending, ending))
       )
-    // A grant's `ending` is an author suffix, such as `~ada`, which limits its writes to Ada's own
-    // entries. So for writing, such a grant covers only grants with the same suffix. This map
-    // caches the covering grants for each suffix.
+    // Caches the result of `grantsCovering` for each suffix.
     const byAuthorSuffix = new Map<string, readonly Grant[]>()
     const isCovered = (grant: Grant): boolean => {
       if (isForRooms(grant)) return rooms.has(toMapKey(grant.prefix))

@@ -70,8 +70,8 @@ interface ConnectivityDependencies {
  */
 export interface Restore {
   /**
-   * The time of the restore, by the servers' clock. It is 0 for a rebuilt cluster, which does not
-   * tell.
+   * The time of the restore, by the servers' clock. It is 0 if the device has found that the
+   * servers which it knew were replaced by new ones, because nobody announces a time then.
    */
   readonly atMs: number
   /** The time of the backup, by this peer's clock. It is 0 if unknown. */
@@ -325,9 +325,10 @@ export class Connectivity {
     const persistent = joinRefusalOf(options, peer, refusal)
     if (persistent === undefined) return false
     this.#refusal = persistent
-    // The user's rights have changed since her ticket was issued, so an operator has ended that
-    // ticket (a *cutoff*). The `ticket` function can fetch another. So this refusal does not count
-    // towards `isRefusedByAll`, which would end a start's wait.
+    // After a *cutoff*, the refusal says only that an operator has ended this ticket, as when the
+    // user's rights have changed. If the option `ticket` is a function, the peer can fetch a new
+    // ticket and get in. So this refusal does not count towards `isRefusedByAll`, which would make
+    // a start stop waiting for a connection.
     const isRenewing =
       refusal.message === refusalMessages.cutOff && typeof options.ticket === 'function'
     if (!isRenewing) this.#refusing.add(peer)

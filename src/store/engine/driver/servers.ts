@@ -35,8 +35,8 @@ export function reachableServers(
 }
 
 /**
- * The copies that those owners hold, without their values. A read cannot tell this, because it
- * merges them with the copies of tabs.
+ * Asks each reachable server that owns the key for its record, without the values. An ordinary read
+ * cannot tell what the servers hold, because it merges their records with those of tabs.
  */
 export function serverCopies(
   dependencies: Dependencies,

@@ -63,6 +63,7 @@ export class Projection<Row, Fault> implements MirrorReader {
    */
   #endCursor: string
   #decodedCursor: string
+  /** The mirror's state as of the last finished `refresh`, such as where its items came from. */
   #state: RangeState | undefined
   /** The last snapshot, with the array of rows and the cursor that it was made from. */
   #lastSnapshot:
@@ -98,6 +99,8 @@ export class Projection<Row, Fault> implements MirrorReader {
     const { names, all } = this.#rows
     // An edit that adds an entry pushes the last one out of a full window.
     const isCut = names.length > this.limit
+    // `next` is the cursor at which a further page would begin. `order.end` means that none
+    // follows.
     let next = isKnown ? this.#endCursor : order.end
     if (isCut) next = order.after(names[this.limit - 1] as string)
     const last = this.#lastSnapshot?.projected

@@ -43,8 +43,9 @@ const warnings = {
 
 /**
  * Refuses clients from the very start if the stored lease has expired. {@link allowIslandMode}
- * comes too late for that: in an outage, a start waits for the other machines and for the backup's
- * bucket, while a port of the option `listen` is already open.
+ * comes too late for that. It is called after the start, which in an outage waits long for the
+ * other machines and for the backup's bucket. A port of the option `listen` is open meanwhile, and
+ * clients could get in there.
  */
 export async function refuseClientsIfExpired(peer: Peer, leaseMs: number): Promise<void> {
   const { storage, clock, driver, ringPeer } = runOf(peer)
@@ -145,6 +146,7 @@ class IslandLease {
     const { storage, clock } = runOf(this.#peer)
     this.#isSaving = true
     this.#savedMs = clock.monotonicMs()
+    // `reserveShare: 1` lets this write use the space that a full storage keeps in reserve.
     const [written] = await Promise.allSettled([
       storage.write([{ type: 'put', key: replicaAgeKey, value: this.#age.row(), reserveShare: 1 }])
     ])

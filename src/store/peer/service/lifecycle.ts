@@ -3,8 +3,11 @@
  *
  * A *run* is the peer's components on one open storage (`store/engine/driver/run.ts`). If the
  * storage is lost, as when a browser evicts its database, the run ends. The storage is then
- * reopened with exponential backoff, and a new run begins behind the same `Peer`. A peer that takes
- * a new identity begins a new run too (`new-identity.ts`), as does one that is frozen (`freeze.ts`).
+ * reopened with exponential backoff, and a new run begins behind the same `Peer`.
+ *
+ * A peer also ends its run on purpose, by `restart`. It does so to take a new id when a copy of its
+ * storage runs under the old one (`new-identity.ts`), and to stop taking writes before its group
+ * moves to a new invite link (`freeze.ts`).
  *
  * | phase | means | ends |
  * | --- | --- | --- |
@@ -83,7 +86,10 @@ interface CreatorHooks {
   readonly ticketSources: TicketSources
   /** Reopens the storage and restarts the peer on it. Uses `remembered` if the storage is empty. */
   restart(remembered: RememberedPeer): Promise<Started>
-  /** Runs peers on the storages of closed tabs while `use` lasts. */
+  /**
+   * Starts a temporary peer on each storage that a closed tab has left behind, so that `forget` can
+   * deal with those storages too. The peers run until `use` has ended.
+   */
   withClosedTabs(use: (left: LeftBehind) => Promise<ForgetResult>): Promise<ForgetResult>
   /** The peer was stopped. */
   ended(): void
@@ -226,8 +232,9 @@ export class Lifecycle {
   }
 
   /**
-   * The peer is offline while the app has cut its network, or while its *gate* is closed. A group's
-   * gate is open only while the peer's invite link is known to be the newest.
+   * The peer is offline while the app has cut its network, or while its *gate* is closed. Only the
+   * peer of a group has a gate. The group's owner can replace the invite link, and the gate is open
+   * only while this peer's link is known to be the newest.
    */
   #applyNetworkCut(): void {
     const isApart = this.#isCut || this.run.options.gate?.isOpen.snapshot() === false
@@ -311,8 +318,8 @@ export class Lifecycle {
     await this.#replacingRun
     // This throws if the erasure has failed.
     await erased
-    // The stop comes before the event, because a listener may call `stop`, and the first reason
-    // stays.
+    // `stop` keeps the reason of its first call. A listener of the event may call it too, so it is
+    // called here first, with the reason that the data was forgotten.
     const stopping = this.stop(forgottenError())
     events.emit('storage:forgotten', { location: storage.status().location })
     await stopping

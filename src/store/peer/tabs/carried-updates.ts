@@ -16,8 +16,12 @@
  *    needs no answer. An edit that is on the screen already needs no offer: its call has the value,
  *    and the leader writes that if the tab has gone.
  *
- * So there are three kinds of round: an offer, a *draft* whose write is only stored in case the
- * page ends, and a *real* round, which follows the read.
+ * So there are three kinds of round:
+ *
+ * - An offer. This tab only keeps it, in case it closes.
+ * - A *draft*, which comes while the owners have not answered the read yet. The function runs, but
+ *   the leader only stores its write, in case the page ends before the real round.
+ * - A *real* round, which follows the read, and whose write is sent.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -101,8 +105,8 @@ export class CarriedUpdates {
     const attempt = (): Decide => {
       let rounds = 0
       return async round => {
-        // Only an offer has a `standIn`, which is the template for the sibling that its write will
-        // become (see `roundAfter`).
+        // An offer is recognised by its `standIn`. That is a made-up sibling, from which
+        // `roundAfter` builds the input of the key's next update.
         const isOffer = round.standIn !== undefined
         if (isOffer) {
           // The leader ignores the answer to an offer.

@@ -16,7 +16,12 @@ export const libraryVersion = '0.11.0'
 
 /**
  * A message on the channel that all tabs share. Every release must keep that channel's name, and
- * `version` in each of its messages.
+ * `version` in each of its messages, so that a tab can find out that it is outdated.
+ *
+ * A tab says `hello` to look for the leader, which answers with `leader`. That answer has the id of
+ * its present *term* as leader, and `fingerprints`, which are hashes of the options on which tabs
+ * must agree to share a peer. The tab then asks to `connect`, and names the channel for its
+ * session. `ended` says that the shared peer has ended, and whether `forget` has deleted its data.
  */
 export type Announcement =
   /** `advanced`: the start of the peer takes long, and has made progress. */
@@ -46,7 +51,11 @@ export type FollowerMessage =
   | Settled
 
 export type LeaderMessage =
-  /** `back` runs the callback of the follower's `call`. The follower answers under this `id`. */
+  /**
+   * A function cannot cross to another tab. So if a follower's call has a callback, as an update
+   * does, the leader sends `back` to have it run there with the argument `question`. `call` is the
+   * id of that call, and the follower answers under this message's `id`.
+   */
   | {
       readonly type: 'back'
       readonly id: number

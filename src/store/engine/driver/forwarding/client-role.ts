@@ -20,10 +20,13 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
   const members = new ForwardedMembers(dependencies, () => choice.reachable[0])
   ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
   const trial = new GatewayTrial(dependencies, choice)
+  // The protocol reports the duration of each put, and enough slow ones begin a trial.
   ringPeer.putTook = ms => trial.putTook(ms)
   return {
     handlers: {
-      // A real connection replaces the session with that member, if there is one.
+      // A real connection replaces the session with that member, if there is one. A member is
+      // dialled directly after the gateway has failed to reach it. `dialled` says that such a dial
+      // is over, here and in `unreachable`, so the next attempt goes through the gateway again.
       connected: peer => {
         members.close(peer)
         members.dialled(peer)
@@ -53,6 +56,8 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
     send: (peer, lane, encode) => (direct.has(peer) ? network : members).send(peer, lane, encode),
     disconnect: peer => (direct.has(peer) ? network.disconnect(peer) : members.close(peer)),
     want: peers => choice.want(peers),
+    // A client dials few servers at a time. For one that it has not tried yet, `standIn` names the
+    // server whose dial error is reported instead.
     standIn: target => choice.standIn(target),
     // If a member behind the gateway stops answering, the gateway may be the silent one, so `doubt`
     // has it checked.
