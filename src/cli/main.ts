@@ -20,5 +20,6 @@ if (problem === undefined) {
   await main(process.argv.slice(2))
 } else {
   process.stderr.write(`dynamesh: ${problem} [ERR_NODE_VERSION]\n`)
+  // This is `exitCode.config` of `shell/outcome/exit-code.ts`.
   process.exitCode = 78
 }

@@ -68,6 +68,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
         check([...rows.values()])
         for (const path of rows.keys()) await remove(path)
       }),
+    // Only one process uses the folder, so there is nobody to lock out or to notify.
     withSendLock: (send, signal) => send(signal),
     broadcast: () => {},
     put,
@@ -79,8 +80,9 @@ async function* chunksOf(
   blob: Blob,
   onProgress?: Upload['onProgress']
 ): AsyncGenerator<Uint8Array> {
-  // The blob of a large upload is already a slice of its file, and Node.js reads a slice of such a
-  // slice wrongly. So a blob of that size is read whole, and cut up in memory.
+  // A large file is uploaded in parts of up to `partBytesMax`, each a slice of the file's blob.
+  // Node.js reads a slice of such a slice wrongly. So a blob that is small enough to be a part is
+  // read whole, and cut up in memory.
   const whole = blob.size <= partBytesMax ? new Uint8Array(await blob.arrayBuffer()) : undefined
   for (let start = 0; start < blob.size; start += chunkBytes) {
     yield (

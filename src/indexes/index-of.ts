@@ -177,7 +177,10 @@ function callsOf<Value>(
   }
 }
 
-/** Waits until the condition holds. It throws if the feed fails, or the peer stops. */
+/**
+ * Waits until the condition holds. It throws if the signal aborts, the peer stops, or the list's
+ * change feed fails during the wait. An error from before the call does not end the wait.
+ */
 async function until<Value>(
   running: RunningIndex<Value>,
   holds: () => boolean,

@@ -80,6 +80,7 @@ export const albumStatuses = {
 
 export type AlbumRefusal = keyof typeof albumStatuses
 
+/** What a signed request does: make a statement, or upload a part of a file at an offset. */
 export type Action = 'statement' | `part ${string} ${number}`
 
 export const partAction = (name: string, offset: number): Action => `part ${name} ${offset}`

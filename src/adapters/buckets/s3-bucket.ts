@@ -85,8 +85,9 @@ export class S3Bucket {
   }
 
   /**
-   * Yields the elements with this tag whose keys begin with `prefix`. `extraQuery` may have
-   * `after`, which only saves work: keys before it may come too.
+   * Lists the keys that begin with `prefix`, and yields the listing's XML elements with this tag.
+   * `extraQuery.after` asks the server to begin after that key. It only saves work, so the caller
+   * must expect earlier keys too.
    */
   async *list(prefix: string, tag: string, extraQuery: Fields = {}): AsyncGenerator<XmlElement> {
     let token: string | undefined

@@ -5,9 +5,10 @@ import { hmacSha256 } from '../../dynamo/core/bytes/hmac.ts'
 import { inviteClusterOf } from '../../dynamo/core/members/invite-cluster.ts'
 
 /**
- * The parameters of scrypt make one guess cost 16 MiB and some 50 ms. An attacker who is dialled
- * sees a ticket, and could try secrets against its signature. With `asyncTick`, scrypt runs in
- * slices, so a page stays responsive.
+ * The parameters of scrypt make one guess cost 16 MiB and some 50 ms. Guesses must be slow: a peer
+ * that dials an attacker shows him its ticket, which the cluster's key has signed, and he can then
+ * try secrets against that signature offline. With `asyncTick`, scrypt runs in slices, so a page
+ * stays responsive.
  */
 const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }
 

@@ -5,8 +5,9 @@
  *   share a transaction, and concurrent reads share one too.
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in
  *   case the lock was stolen.
- * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is quarantined once
- *   the caller overwrites it.
+ * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is *quarantined*
+ *   once the caller overwrites it: its damaged bytes are kept aside in the database, if there is
+ *   space.
  * - Where the browser has no space left, large rows can still be deleted. Small ones often cannot:
  *   see `README.md` in this folder.
  * - A database of the first format is rebuilt when it is opened (`first-database.ts`).
@@ -323,11 +324,12 @@ class IndexedDbStorage implements Storage {
   }
 
   /**
-   * Chromium keeps a log of its own below IndexedDB. A crash can leave half a record at its end,
-   * over which a later start would delete all databases of the site. So if the last opener did not
-   * close the storage, Chromium is made to begin a new log (`chromium-log.ts`). That is skipped
-   * where the browser has surely kept running: after a reload, and after a takeover from another
-   * tab. It is only a precaution: the storage still works if it fails, for example at the quota.
+   * Chromium keeps a log of its own below IndexedDB. A crash can leave half a record at the end of
+   * that log. A later start of the browser would take that for corruption, and delete all databases
+   * of the site. So if the last opener did not close the storage, Chromium is made to begin a new
+   * log (`chromium-log.ts`). That is skipped where the browser has surely kept running: after a
+   * reload, and after a takeover from another tab. It is only a precaution: the storage still works
+   * if it fails, for example at the quota.
    */
   #ruleOutTornLog(wasLeftOpen: boolean): void {
     const checked = checkedStorages()
@@ -361,6 +363,8 @@ class IndexedDbStorage implements Storage {
     const commits: ReadonlyMap<string, unknown>[] = []
     this.#commitsDuringReads.add(commits)
     try {
+      // Of many keys in ascending order, a few are read first. That brings their pages into the
+      // cache, so that the other keys do not each fetch their page again.
       const ahead = keysToReadAhead(keys)
       if (ahead.length > 0) await this.#withReconnect('read', database => database.read(ahead))
       const rows = await this.#withReconnect('read', database => database.read(keys))

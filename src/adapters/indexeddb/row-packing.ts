@@ -1,6 +1,11 @@
 /**
  * Packs many small rows into one IndexedDB record. `packed-rows.ts` has the format and the decoder.
- * The encoder is separate, because a web page only reads until its engine has loaded.
+ * The encoder has a file of its own, so that a web page, which only reads until its engine has
+ * loaded, can load the decoder alone.
+ *
+ * A `PackedRow` is a pair of the key as a string (`text`) and the stored bytes (`row`). In the
+ * write-ahead log, `row` may be `undefined`, which says that the key's earlier row no longer
+ * counts.
  */
 import {
   checksumOf,
@@ -18,7 +23,11 @@ export function packedBytes([text, row]: PackedRow): number {
   return LENGTHS_BYTES + text.length + (row?.length ?? 0)
 }
 
-/** Rows must be shorter than 4 KiB. */
+/**
+ * Encodes one record: a header with all keys and lengths, and then the bytes of the rows. A row's
+ * length is stored in 12 bits, so each row must be shorter than 4 KiB. In an entry of the log,
+ * `total` is the size of the whole storage after that entry.
+ */
 export function pack({ rows, total }: Packed): Uint8Array {
   const headEnd = rows.reduce((sum, [text]) => sum + LENGTHS_BYTES + text.length, KEYS_AT)
   const bytes = new Uint8Array(rows.reduce((sum, row) => sum + packedBytes(row), KEYS_AT))

@@ -4,8 +4,8 @@
  *
  * Each proxy appends the address that it has seen, but a client can send any beginning of the
  * header. Say that Ben, at 192.0.2.1, sends a header with Ada's address, 192.0.2.9. The proxy makes
- * that `192.0.2.9, 192.0.2.1`. So the header is read from its end, and the client is the first
- * address that is no trusted proxy. That is Ben's, and Ada's is only reported as his `claim`.
+ * that `192.0.2.9, 192.0.2.1`. So the client is the last address in the header that is no trusted
+ * proxy. That is Ben's, and Ada's is only reported as his `claim`.
  */
 import { BlockList, isIP } from 'node:net'
 import type { Forwarded } from './forwarded.ts'

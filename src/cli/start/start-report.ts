@@ -82,7 +82,7 @@ export function reportEvents(
       { signal }
     )
   }
-  // The peer itself has already logged the loss as a warning.
+  // Only the storage's return is reported here. When it was lost, the peer itself logged a warning.
   peer.addEventListener(
     'storage:reopened',
     ({ detail }) => report('storage:reopened', detail, 'the data folder can be used again'),

@@ -1,6 +1,10 @@
 /**
- * Compares one imported record with its key's stored value, and returns the writes that make them
- * equal. An unchanged record needs none, so an import is idempotent.
+ * Works out the writes for one *record* of `dynamesh import`. Here a record is one item of the
+ * imported file, such as a row of CSV, and not what a replica stores. It is compared with what its
+ * key holds now. An unchanged record needs no write, so an import is idempotent.
+ *
+ * A `format` reads and edits the entries of one collection, as the app's model declares it. It is
+ * `undefined` for a key whose collection is not known.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
@@ -19,6 +23,7 @@ export function writesOf(
   format: EntryFormat | undefined
 ): readonly KeyWrite[] {
   const stored = valuesOf(siblings)
+  // A record that names no expiry keeps that of the stored value. 0 means that there is none.
   const expiresAt = record.expiresAt ?? (keptExpiryMs(siblings) || undefined)
   const asWrites = (values: readonly Uint8Array[]): readonly KeyWrite[] =>
     values.map(value => ({ key, context, value, expiresAt }))
@@ -38,11 +43,13 @@ export function writesOf(
   // `losers` are its exported conflicts, which are added after the edit.
   const editor = record.hasIssues === true ? format.unchecked() : format
   const edited = editor.edit(siblings, format.completed(record.entry, value))
+  // `edit` and `withConflicts` each return `undefined` if they have nothing to change.
   const bytes =
     format.withConflicts(edited ? [siblingOf(edited)] : siblings, record.losers ?? []) ?? edited
   return asWrites(bytes === undefined ? [] : [bytes])
 }
 
+/** Throws if writing these raw bytes would replace a readable value by an unreadable one. */
 function mustBeReadable(
   value: Uint8Array,
   stored: readonly Uint8Array[],

@@ -12,7 +12,9 @@
  * sweep).
  *
  * Each album changes its record under its own lock. Two albums may ask each other at once, so an
- * album never asks while it holds that lock, or they could deadlock.
+ * album never asks while it holds that lock, or they could deadlock. So the functions here only
+ * ask, and return what the caller then changes under the lock. `neighbour(id)` gives access to
+ * another album.
  */
 import type { AlbumHost } from './host.ts'
 import { dayMs } from './limits.ts'

@@ -6,10 +6,10 @@
  * (`claim.ts`). Nobody else changes the bucket meanwhile, so the names of all segments are kept in
  * memory, and a visit that finds nothing new costs no call to the bucket.
  *
- * Each segment is one object, whose *label* has its name and an ascending *stamp*. A mailbox's
- * newest object is its *head*, and writing the head commits an append (`objects.ts`). An append may
- * replace earlier segments, so the head also says which of them stay. The others are *garbage*, and
- * are deleted afterwards.
+ * Each segment is one object, whose *label* has the segment's name, an ascending *stamp*, and the
+ * *payer*, the address whose quota the mailbox counts for. A mailbox's newest object is its *head*,
+ * and writing the head commits an append (`objects.ts`). An append may replace earlier segments, so
+ * the head also says which of them stay. The others are *garbage*, and are deleted afterwards.
  *
  * A mailbox that has lost a segment is emptied. Its members have all the data, and refill it.
  */

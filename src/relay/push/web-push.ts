@@ -11,12 +11,17 @@ export interface PushMessage {
   /** The id of the mailbox. */
   readonly id: string
   readonly subscription: Subscription
+  /** A URL at which the push service can reach the relay's operator. */
   readonly contact: string
+  /** A member's encrypted message to her group, which the push delivers to one device. */
   readonly notice: string
 }
 
 export interface PushAnswer {
-  /** `'throttled'` and `'failed'` are worth another attempt. */
+  /**
+   * `'throttled'` and `'failed'` are worth another attempt. `'gone'` means that the subscription
+   * has ended, or has invalid keys.
+   */
   readonly result: 'sent' | 'gone' | 'throttled' | 'failed' | 'refused'
   /** The HTTP status. It is missing if the service has not answered. */
   readonly status?: number
@@ -89,7 +94,7 @@ async function requestOf(
       'content-encoding': 'aes128gcm',
       'content-type': 'application/octet-stream',
       ttl: String(lifetimeSeconds),
-      // A notice is there to be shown. With the default, a sleeping Android phone gets it when it wakes.
+      // With the default urgency, a sleeping Android phone would get the notice only when it wakes.
       urgency: 'high',
       ...(!hostsWithoutTopic.has(new URL(endpoint).host) && { topic })
     },

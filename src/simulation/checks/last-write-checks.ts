@@ -1,7 +1,7 @@
 /**
- * Checks last-write-wins. Ada writes a key at one owner. After her answer, Ben writes it at the same
- * owner without having read it, so the two values are siblings. Every reader must take Ben's for the
- * last, even if that owner's clock was set back in between.
+ * Checks last-write-wins. Ada writes a key at one owner. After her write is acknowledged, Ben
+ * writes it at the same owner without having read it, so the two values are siblings. Every reader
+ * must take Ben's for the last, even if that owner's clock was set back in between.
  *
  * Three cases are not checked:
  *
@@ -35,7 +35,10 @@ export class LastWriteChecks {
   readonly #found: (problem: string) => void
   /** Acknowledged writes by dot. */
   readonly #writes = new Map<string, Write>()
-  /** Request ids seen so far: a retry may have been applied by its first attempt. */
+  /**
+   * The request ids seen so far. A retry is not checked, because its write may date from the first
+   * attempt.
+   */
   readonly #asked = new Set<string>()
   /** How many ring changes each peer has reported. */
   readonly #rings = new Map<PeerId, number>()

@@ -30,7 +30,8 @@ const UNDER_WAY = ['storage', 'puts', 'calls', 'gets'] as const
 
 /** Observes an idle cluster and returns the problems found. */
 export async function quietProblems(cluster: Cluster): Promise<readonly string[]> {
-  // A get repairs when its last reply has come, which a slow link may still be carrying.
+  // A get does its read repair only when its last reply has come, and a slow link may still be
+  // carrying that reply. So the observation begins only after the links' queues have drained.
   const queuedMs = Math.max(cluster.network.lines.emptyAtMs - cluster.time.nowMs, 0)
   await cluster.run(queuedMs + calmMs)
   const found = new Set<string>()

@@ -1,4 +1,8 @@
-/** What a simulation is asked for, and what it answers. */
+/**
+ * The options and the result of one simulated run, in which clients call a cluster under virtual
+ * time while faults are injected. The *schedule* is the list of those faults, and the *trace* has a
+ * line for each event.
+ */
 import type { Cluster } from '../cluster/cluster.ts'
 import type { FaultKind } from '../faults/fault-kinds.ts'
 import type { FiredFault } from '../faults/fault-schedule.ts'

@@ -51,7 +51,11 @@ export interface WorkloadStatistics {
   readonly [outcome: string]: number
 }
 
-/** What a client has seen of a key. */
+/**
+ * What a client has seen of a key, in two forms. `context` is what the store has given it, and is
+ * passed to its next write. `seen` has the request ids of the writes that it has seen according to
+ * the true history.
+ */
 interface Knowledge {
   readonly context: Seen
   readonly seen: ReadonlySet<RequestId>
@@ -311,6 +315,7 @@ class Client {
   readonly #workload: Workload
   readonly #random: Prng
   readonly #knowledge = new Map<string, Knowledge>()
+  /** The peer of this client's last call. About three calls in four go to that peer again. */
   #home: PeerId | undefined
 
   constructor(workload: Workload, random: Prng) {

@@ -112,7 +112,8 @@ export async function awaitLeaseExpiry(
     const held = (await tipsOf(sealed, streams)).filter(isWanted).filter(isHeld)
     const takeoverMs = Math.max(...held.map(({ head }) => head.takeoverMs))
     if (held.some(wasRenewed) && waitedMs >= waitMs) throw heldError(bucket.location)
-    // A bucket whose clock was set back must not keep a lost server's stream for ever.
+    // The wait also ends if this server has itself seen no renewal for a whole `takeoverMs`. If the
+    // bucket's clock was set back, a dead server's segments would otherwise go on looking recent.
     if (!held.some(wasRenewed) && waitedMs > takeoverMs) return
     if (firstTips === undefined)
       warn(
@@ -125,8 +126,13 @@ export async function awaitLeaseExpiry(
 }
 
 /**
- * Acquires this server's stream, and returns its new tip. `mark` goes into the first segment
- * (`SegmentHead`). Throws `ERR_STORE_LOCKED` if this server may write no stream here.
+ * Acquires this server's stream, and returns its new tip. Throws `ERR_STORE_LOCKED` if this server
+ * may write no stream here.
+ *
+ * `mark` goes into the header of the first new segment, and tells a restore whether commits before
+ * it may be missing. `'resumed'` says that the server has started again, and `'late'` that it has
+ * run without the bucket. If an operator has restored an earlier point, the mark is `'replaced'`
+ * instead. `checkpoint` is what this server's own disk records of the backup and of a restore.
  */
 export async function acquireLease(
   candidate: LeaseCandidate,

@@ -29,7 +29,10 @@ import { cutoffOf, pruneOthers, pruneOwn } from './pruning.ts'
 import type { Sender } from './sender.ts'
 import { allRows, sendBlocks } from './stored-rows.ts'
 
-/** The files of a server. Their bytes lie beside the stream, whose rows name them. */
+/**
+ * The backup of a server's files. Their bytes are separate objects in the bucket, and the stream
+ * has only rows that name those objects.
+ */
 export interface StreamFiles {
   /** Sends all files that the bucket lacks, and gives the rows of all. */
   all(stream: number): Promise<Iterable<Row>>
@@ -49,8 +52,10 @@ export interface MaintenanceDependencies {
   readonly problems: Problems
   readonly files: StreamFiles | undefined
   readonly signal: AbortSignal
+  /** Tells the peer of a stored row that a snapshot has found damaged. */
   readonly damaged: (key: Uint8Array) => void
   readonly snapshotCompleted: () => void
+  /** Is called when another server has appended to this server's stream, and so has its lease. */
   readonly takenOver: () => void
 }
 
@@ -59,7 +64,7 @@ type Task = 'snapshot' | 'verify' | 'pruning'
 const hourMs = 3_600_000
 const dayMs = 86_400_000
 const snapshotRetryMsMax = hourMs / 6
-/** With more objects of segments after a snapshot, a new snapshot is sent. */
+/** A new snapshot is sent once the segments since the last one take more objects than this. */
 const objectsMax = 90
 
 export class Maintenance {
@@ -275,8 +280,10 @@ export class Maintenance {
     const { last: until, head } = await sender.cut()
     if (gapsAtStart !== this.#gapCount) return
     const name = names.snapshot(stream, { from, until, atMs: head.atMs, blocks })
-    // The snapshot is complete once this object exists. Its name says all that a restore needs.
+    // The snapshot is complete once this object exists. Its name says all that a restore needs, so
+    // its content is empty (`deleted` is an empty array).
     await sealed.bucket.replace(name, await sealed.cipher.seal(name, deleted))
+    // The headers of later segments say that this stream has had a snapshot.
     sender.headFields.hasBase = true
     this.#snapshot = { from, sentAtMs: clock.monotonicMs(), rowBytes, objects: [...objects, name] }
     this.#dueMs.pruning = 0
@@ -385,6 +392,7 @@ export class Maintenance {
     return objects.every(name => listed.has(name)) && hasSegments(stream, { first: from + 1, last })
   }
 
+  /** Reports that the bucket has lost objects, and opens a gap, so that a new snapshot follows. */
   noticeLoss(): void {
     const { sealed, clock } = this.#dependencies.candidate
     const message =

@@ -156,7 +156,10 @@ export class OptionReader {
     return undefined
   }
 
-  /** Reads an option that must be an object with the given methods. */
+  /**
+   * Reads an option that must be an object with the given methods. Returns `undefined` if it is
+   * missing or lacks a method, and leaves it to the caller to report that.
+   */
   parts<Value>(name: string, functions: readonly string[]): Value | undefined {
     const value = this.get(name)
     if (typeof value !== 'object' || value === null) return undefined

@@ -57,7 +57,8 @@ export function isTableSound(table: Buffer): boolean {
 export function rescueTable(table: Buffer): readonly Buffer[] {
   const commits: Buffer[] = []
   // The entries of one key come newest first. Once one is trusted, or is a delete, the older ones
-  // are skipped.
+  // are skipped. A damaged put does not hide them, so an older intact value may be rescued in its
+  // place.
   const decidedKeys = new Set<string>()
   for (const block of indexedBlocks(table)?.rows ?? searchedBlocks(table)) {
     const isBlockSound = isIntact(block)

@@ -49,7 +49,7 @@ export class HandedSockets {
     this.#upgrade = upgrade
   }
 
-  /** The connections at all ports of the peer that are not admitted yet, and not silent. */
+  /** Counts the pending connections at all ports of the peer, if they have recently sent bytes. */
   get pendingConnections(): number {
     return this.#entrance.pendingConnections
   }
@@ -69,6 +69,8 @@ export class HandedSockets {
       destroy: end,
       socket: { remoteAddress, remotePort }
     }
+    // The other server has consumed the request's bytes, so they are rebuilt here, to be counted
+    // and to find the client in them.
     const firstBytes = headOf(url, rawHeaders, head)
     // The handshake waits in a queue, for the rate limit. Until `upgrade` runs, the bytes that
     // arrive are counted against the limits, and held back for it.

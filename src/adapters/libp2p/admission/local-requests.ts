@@ -18,16 +18,16 @@ export interface HttpRequest {
 }
 
 /**
- * What shows that the request comes from elsewhere, or `undefined` if nothing does. It quotes
- * nothing that the sender wrote.
+ * Returns a phrase that says why the request seems to come from elsewhere, or `undefined` if it
+ * looks local. The phrase quotes nothing that the sender wrote.
  */
 export function evidenceOfRemoteOrigin({ headers, socket }: HttpRequest): string | undefined {
   const { host = '', origin } = headers
   if (proxyHeaderAmong(Object.keys(headers)) !== undefined)
     return 'it has a header that a proxy adds, such as X-Forwarded-For'
   if (!isLoopbackOrigin(`http://${host}`)) return 'its Host header names another machine'
-  // An attacker can ask a proxy for "localhost" too, but nginx's `$host` then passes it on without
-  // a port.
+  // A remote attacker can send `Host: localhost` to a proxy too. But nginx, if it passes on its
+  // `$host`, drops the port, while a local program names the port unless that is 80.
   if (!/:\d+$/.test(host) && socket.localPort !== 80)
     return 'its Host header has no port, as behind a proxy'
   return origin === undefined || isLoopbackOrigin(origin)

@@ -1,6 +1,7 @@
 /**
- * The internals of libp2p that the adapter uses, and the only way to reach one. Those that only a
- * member uses are in `member-parts.ts`.
+ * The internals of libp2p that the adapter uses, and the only way to reach one. A *part* is one
+ * private object of libp2p, and its `members` are the properties that the adapter needs of it. The
+ * parts that only a member of the cluster uses are in `member-parts.ts`.
  *
  * The compiler cannot see these parts, and a release may rename them without notice. So
  * `package.json` pins each package that is named here, a test looks each name up in that package's
@@ -92,8 +93,8 @@ export const optionalParts = {
 } as const satisfies Record<string, Part>
 
 /**
- * Noise has one error name for all failed handshakes. Only this text says that another peer
- * answered than the address names.
+ * Noise has one error name for all failed handshakes. Only this text in the error's message tells
+ * that the peer which answered is not the one that the address names.
  */
 export const otherPeerWords = 'does not match expected remote peer id'
 

@@ -193,7 +193,7 @@ export class Session {
     return this.#stallWatch?.isStalled === true
   }
 
-  /** True for a watched connection on which nothing has arrived since then. */
+  /** True for a watched connection on which nothing has arrived since `sinceMs`. */
   isSilentSince(sinceMs: number): boolean {
     return this.#stallWatch !== undefined && this.#stallWatch.heardMs < sinceMs
   }
@@ -216,7 +216,7 @@ export class Session {
     return this.#connection.limits === undefined
   }
 
-  /** The other end's run, once it said hello. */
+  /** The other end's hello, which identifies its run. It is `undefined` until it has arrived. */
   get remote(): Hello | undefined {
     return this.#remote
   }
@@ -256,7 +256,10 @@ export class Session {
     return isQueued
   }
 
-  /** The transport carries a slow transfer, behind which replies and heartbeats may be waiting. */
+  /**
+   * Call when a slow transfer has made progress. Replies and heartbeats may be queued behind that
+   * transfer, so its progress counts as a sign of life.
+   */
   moved(): void {
     this.movedMs = this.#options.clock.monotonicMs()
     this.#heartbeat?.heard()

@@ -23,8 +23,9 @@ export interface OpenRestorePoint {
 }
 
 /**
- * Asks the server that runs on --data for its backup, if there is one. The server first uploads
- * what is due, and with `damaged` a new snapshot.
+ * Asks the server that runs on --data for its backup, if there is one. The result tells how to read
+ * that backup. The server first uploads what is due. `damaged` names objects of the backup that a
+ * check has found damaged, and makes the server upload a new snapshot too.
  */
 export async function runningBackup(
   invocation: Invocation,
@@ -71,7 +72,8 @@ export async function openRestorePoint(
   }
   const skipsDamage = invocation.switch('skip-damaged')
   const signal = terminal.interrupted
-  // `undo` has no such flag.
+  // `restore --old-accounts` also takes accounts, passwords and logins back. `undo` calls this
+  // function too, and does not have that flag.
   const takesOldAccounts =
     'old-accounts' in invocation.command.flags && invocation.switch('old-accounts')
   const found = await findRestorePoint(backup, {

@@ -3,8 +3,10 @@
  * `history`, plugs into `dynamesh/groups`. This file has only types, so a page loads the code of a
  * feature only if it imports that feature.
  *
- * A *record* is what the browser stores of one group, such as its invite *link*. A device has a
- * *second storage* of a group if it had opened the group's new link as a group of its own.
+ * A *record* is what the browser stores of one group, such as its invite *link*. A group's data
+ * lies in a *storage*, a database that is named after the link at which the device first had the
+ * group. If Ada has opened both the old and the new link of one group as separate groups, she has a
+ * *second storage*, which is later merged into the first.
  */
 import type { GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -30,8 +32,8 @@ export interface FeatureDependencies {
 
 export interface FeatureHooks {
   /**
-   * Only `files` has this. It lets `people` hand over the photos of a removed person's unsent
-   * edits.
+   * Only `files` has this. A removed person can hand her unsent edits to an owner. Through this
+   * hook, the option `people` includes the photos of those edits.
    */
   readonly ofEdits?: FilesOfEdits
   /**

@@ -26,11 +26,14 @@ export function stateOf(
   if (isReadOnly(record.invite)) return { status: 'unsupported', problem: problems.viewer }
   if (record.membership?.link.isRemoved) return { status: 'unsupported', problem: problems.removed }
   if (Notification.permission === 'denied') return { status: 'denied', problem: problems.denied }
-  // An iPhone may say 'default' although the permission stands. If the user has really taken the
-  // permission back, `Subscriptions` withdraws the registration.
+  // An iPhone may report the permission as 'default' although it is still granted. So a stored
+  // registration counts as a permission too. If the user has really taken the permission back,
+  // `subscriptions.ts` withdraws that registration.
   const isPermitted = Notification.permission === 'granted' || entry?.registration !== undefined
   if (entry?.isWanted !== true || !isPermitted) return { status: 'off', problem: undefined }
   const isConfirmed = (entry.registration?.confirmed.length ?? 0) > 0
+  // `reader` has the key that decrypts the notifications, which derives from one invite link. If
+  // the group has got a new link since, that key is outdated.
   const isForCurrentLink = entry.reader?.cluster === record.invite.cluster
   return isConfirmed && isForCurrentLink
     ? { status: 'on', problem: undefined }

@@ -1,6 +1,9 @@
 /**
  * Tells whether a *dot*, which names one write in a vector clock, belongs to a member of the group.
- * `accept-edits.ts` needs that, because Cy's file of edits could give a dot of Ben's as her own.
+ *
+ * Cy was removed from the group, and sends her unsent edits to an owner as a file
+ * (`accept-edits.ts`). That file is untrusted, and could name a dot of Ben's as that of her own
+ * write.
  *
  * A dot does not name a person. It has a *minting id*, which a peer uses for one run. So this file
  * takes two steps through the group's data:

@@ -38,10 +38,11 @@ export type Standing =
 /**
  * Finds the guest's standing in the group of the `offered` link.
  *
- * It is called twice: before Ben claims the invitation, and again before his device joins. The link
- * may change in between, and the offer would then look outdated although he has used the invitation
- * up. So the second call passes the `replaces` of the first as `confirmedReplaces`, which shows
- * that the rosters had confirmed the offered link when he claimed it.
+ * It is called twice: before Ben *claims* the invitation, which can be done only once, and again
+ * before his device joins. The link may change in between, and the offer would then look outdated
+ * although he has used the invitation up. So the second call passes the `replaces` of the first as
+ * `confirmedReplaces`, which shows that the rosters had confirmed the offered link when he claimed
+ * it.
  */
 export async function standingOf(
   host: PeopleHost,
@@ -85,7 +86,8 @@ async function standingOfRemoved(
   if (hasHadLink(group, offered)) return { kind: 'outdated' }
   if (roster?.replaces.includes(link) === true) {
     if (confirmedReplaces === undefined) return { kind: 'outdated' }
-    // The link has changed since her claim. She waits at the claimed link until an owner lists her.
+    // The link has changed since Ben claimed the invitation. He waits at the claimed link until an
+    // owner lists him in a roster.
     return { kind: 'removed', group, invite: offered, replaces: confirmedReplaces }
   }
   if (roster?.link !== link) return undefined

@@ -6,9 +6,9 @@
  * Cy, and would carry her later edits to the new link.
  *
  * So each check of the roster grants a lease, during which the gate is open. Between two checks the
- * device waits for a change of the roster by a long poll. Neither takes a request while the
- * roster's socket is open (`roster-socket.ts`). The lease is measured by the wall clock, since the
- * timers of a phone stand still while it sleeps.
+ * device waits for a change of the roster by a long poll. While a WebSocket to the roster is open,
+ * the checks and the waits use that socket, and need no HTTP request (`roster-socket.ts`). The
+ * lease is measured by the wall clock, since the timers of a phone stand still while it sleeps.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -56,6 +56,7 @@ export class RosterGate implements NetworkGate {
   #readings: readonly RosterReading[] = []
   #checkedWallMs = -Infinity
   #checking: Promise<void> | undefined
+  /** True if the last check found that the group has another link than the one this gate guards. */
   #hasMoved = false
 
   constructor(host: PeopleHost, group: KnownGroup) {
@@ -105,7 +106,8 @@ export class RosterGate implements NetworkGate {
         failures = 0
         await this.#awaitChange(signal)
       } catch {
-        // The peer's mailboxes get the same error from `pass`, and report it.
+        // The error is not reported here. The peer calls `pass` before it syncs with a mailbox,
+        // gets the same error there, and reports it.
         if (this.#hasMoved) return true
         await pause(this.#host.environment, backoffMs(++failures, retryBackoff), signal)
       }

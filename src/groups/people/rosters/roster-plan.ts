@@ -56,11 +56,18 @@ export interface Plan {
 /** A roster that is ready to be committed. */
 export interface Draft {
   readonly roster: Roster
-  /** Is set if the roster names a new owners' key, whose register must get the roster too. */
+  /**
+   * Is set if the roster names a new owners' key. A relay stores rosters in a *register*, a
+   * document that is named after the key which signs them. The new key's register must get this
+   * roster too.
+   */
   readonly newKey?: KeyPair
 }
 
-/** Makes a new link, and the roster that announces it. A merge of a fork has two `parents`. */
+/**
+ * Makes a new link, and the roster that announces it. `parents` are the rosters that it follows.
+ * There are two of them if it merges a fork (`mergedPlan`).
+ */
 export async function draftOf(
   group: KnownGroup,
   parents: readonly Roster[],
@@ -190,8 +197,8 @@ export function withRole(plan: Plan, id: string, role: Role, name?: string): Pla
 /**
  * Plans the merge of two rosters that have forked. Ada removes Cy on her phone, the relay loses
  * that roster, and then she removes Ben on her laptop. Both removals must hold. So only the people
- * whom both rosters list stay, each with her lower role. A person whom one side has given a new id,
- * by a lockout, stays under that id.
+ * whom both rosters list stay, each with her lower role. If one roster has given a person a new id,
+ * to lock out her lost device, she stays under the new id.
  */
 export function mergedPlan(group: KnownGroup, own: Roster, fork: Roster): Plan {
   const others = listedIn(fork, group.invite)
@@ -203,7 +210,8 @@ export function mergedPlan(group: KnownGroup, own: Roster, fork: Roster): Plan {
     const role = roleRanks[other.role] < roleRanks[person.role] ? other.role : person.role
     return { ...other, ...person, ...(other.id !== person.id && newerOf(person, other)), role }
   })
-  // The other side may have removed a guest, or the owner who has invited her.
+  // An invitation stays open only if neither roster has ended it, and its inviter is still an
+  // owner. The other roster may have removed the guest, or the owner who has invited her.
   const invitations = ownedInvitations(own, group.invite, ownersKeyOf(group)).map(each => {
     const endingInFork = invitationEntriesIn(fork).find(({ id }) => id === each.id)?.ending
     const endingByInviter = ownerIdsOf(people).includes(each.inviter) ? undefined : 'withdrawn'

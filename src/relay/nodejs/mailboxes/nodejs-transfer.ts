@@ -38,6 +38,7 @@ export class NodejsTransfer extends Transfer {
     if (this.#response.headersSent) this.request.socket.destroy()
   }
 
+  /** Begins the answer, and writes a newline at intervals until `wait` ends or time is up. */
   async longPoll(wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const pollEnded = new AbortController()
     const cancelLimit = this.#clock.schedule(longPollMs, () => pollEnded.abort())
@@ -90,6 +91,9 @@ export class NodejsTransfer extends Transfer {
     await this.#untilClosed(this.#response, allowedMs(answer.body?.length ?? 0))
   }
 
+  /**
+   * Drains the rest of a refused body for up to `lingerMs`. It stops reading if `accept` throws.
+   */
   async linger(accept: (chunkBytes: number) => void): Promise<void> {
     const { request } = this
     if (request.complete) return
@@ -113,7 +117,8 @@ export class NodejsTransfer extends Transfer {
       return true
     }
     try {
-      // A variable here would keep a chunk in memory during the wait for the next.
+      // Each chunk goes straight to `send`. If this loop held it in a variable, it would stay in
+      // memory during the wait for the next chunk.
       for (let hasMore = true; hasMore;) hasMore = await next().then(send)
     } catch {
       this.request.socket.destroy()

@@ -1,6 +1,10 @@
 /**
  * Runs everything that a Node.js relay stores. It connects the bucket, the routes, the sockets, the
  * albums and push, maintains them every minute, and flushes them at a stop.
+ *
+ * The *bucket* is the folder or S3 bucket that holds the data. The *gate* says which sites may use
+ * the relay, and how much traffic an IP address may cause. *Push* sends Web Push notifications to a
+ * group's devices.
  */
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'

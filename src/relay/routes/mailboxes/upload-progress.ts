@@ -1,7 +1,7 @@
 /**
  * Tracks the appends to a mailbox whose HTTP bodies are still arriving. A member who sends a large
- * one can ask, in a second request, how many of its bytes the relay has got. A `Transfer` is one
- * such request.
+ * one can ask, in a second request, how many of its bytes the relay has got. A `Transfer` is any
+ * HTTP request with its answer, so both the upload and the question are transfers.
  */
 import type { Transfer } from '../../transport/transfer.ts'
 
@@ -15,7 +15,8 @@ export class UploadProgress {
     try {
       return await work
     } finally {
-      // A browser may have repeated the request on another connection.
+      // A browser may have repeated the upload on another connection. The entry then belongs to the
+      // repetition, and stays.
       if (this.#transfers.get(key) === upload) this.#transfers.delete(key)
     }
   }

@@ -12,6 +12,9 @@
  *
  * `known` is what this device has merged of the mailbox so far, `local` is its replica, and a
  * *place* is an entry's position on the ring, which identifies it.
+ *
+ * A group replaces its invite link to remove somebody, and the new link has a new mailbox. The
+ * *gate* lets a peer sync only while its link is known to be the group's newest.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { pause } from '../../support/pause.ts'
@@ -55,8 +58,9 @@ export class Rounds {
   async download(): Promise<void> {
     const { known, local, client, signal, run } = this.#exchange
     await known.open()
-    // An open gate has just confirmed that this peer's invite link is still the group's newest. So
-    // the segments that it has known for a while have surely reached the group.
+    // A segment that is uploaded just as the link is replaced may never reach the group. An open
+    // gate shows that the link has not been replaced. So `settle` marks the segments that this peer
+    // has known for a while as having surely reached the group.
     if (run.options.gate?.isOpen.snapshot() === true) known.settle()
     const names = await client.list(known.checkpoint.names)
     while (!local.isReady && !signal().aborted) await pause(run.clock, readyPollMs)
@@ -87,8 +91,7 @@ export class Rounds {
 
   async #merge(names: readonly string[]): Promise<void> {
     const { known, run } = this.#exchange
-    // The gate confirms that this peer's invite link is still the group's newest. It is asked again
-    // here, because the device may have slept since the round began.
+    // The gate is asked again here, because the device may have slept since the round began.
     if (run.options.gate !== undefined) await run.options.gate.pass()
     const before = await known.contents()
     this.isDownloading = true

@@ -11,6 +11,9 @@
  * A *place* identifies an entry by its ring position. A segment's entry is *live* until a later
  * segment replaces it, and is *garbage* after that. The *reserve* is space that ordinary edits
  * leave free, so that a full mailbox can still be compacted.
+ *
+ * `known` is what this device has merged of the mailbox so far, `local` is its replica, and
+ * `client` makes the requests to the relay.
  */
 import { isDeleted } from '../../../dynamo/core/versions/record.ts'
 import type { Entry } from '../format/entry.ts'
@@ -91,8 +94,9 @@ export class Upload {
   async #segmentsToCompact(): Promise<readonly string[]> {
     const { known } = this.#exchange
     const contents = await known.contents()
-    // A compaction sends each entry as the replica has it now. For a pending entry, that would be
-    // an upload ahead of its turn. So segments with such an entry are left alone.
+    // A compaction sends each entry as the replica has it now. A pending entry would then be
+    // uploaded out of order, such as a delete before an earlier put. So segments with such an entry
+    // are left alone.
     const pending = [...this.#differences.pending()]
     const outdated = new Set(pending.map(({ place }) => contents.live.get(place)?.segment))
     const current = known.checkpoint.names.filter(name => !outdated.has(name))

@@ -17,8 +17,8 @@ export interface FeedItem {
    * `emptyRecord` for an item whose tombstone has been garbage-collected.
    *
    * To save bytes, a record with only one sibling may lack the list of writes that this sibling
-   * supersedes. Replicas need that list, so hand such a record to a replica only if it may be the
-   * last copy.
+   * supersedes. Replicas need that list, so such a record should not be merged into a replica,
+   * unless it may be the last copy of the item that exists.
    */
   readonly record: WholeRecord
   /** True when the item has no value. */

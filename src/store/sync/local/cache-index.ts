@@ -91,7 +91,7 @@ export class CacheIndex {
     return this.#lists.get(listName)?.names ?? noNames
   }
 
-  /** What the values of a list are charged. */
+  /** The bytes of a list's cached items that have a value. */
   bytesOf(listName: string): number {
     return this.#lists.get(listName)?.bytes ?? 0
   }

@@ -158,7 +158,11 @@ export class Refused {
   }
 }
 
-/** The place of a write in its key's history, as a coordinator assigns it. */
+/**
+ * The place of a write in its key's history, as a coordinator assigns it. `stamp` is a logical
+ * clock of the key, which only decides which entries a vector clock drops first when it is
+ * truncated. `wallTime` is the write's hybrid time.
+ */
 export interface Version {
   readonly dot: Dot
   readonly stamp: number
@@ -172,7 +176,7 @@ export class Receipt implements Dot, Version {
   readonly stamp: number
   readonly wallTime: number
 
-  // When the acknowledgement arrived (`retention.ts`).
+  // When the acknowledgement arrived, by each of three clocks (`retention.ts`).
   wallMs = 0
   clusterMs = 0
   /** For a receipt of an earlier run, this is long ago. */

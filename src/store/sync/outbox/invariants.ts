@@ -3,7 +3,8 @@
  * delete the only copy of a write, or store a context that supersedes the wrong values. So the
  * first broken invariant halts it, and the rows on the disk stay as they were for the next start.
  *
- * Nothing from outside may reach an assertion. `decodeEntry` refuses a row that would.
+ * Only a bug may make an assertion fail, and never bad input. So `decodeEntry`, which reads the
+ * outbox's stored rows, refuses a row that would break an invariant.
  */
 import { assert, type StoreError } from '../../../dynamo/core/errors.ts'
 
@@ -30,7 +31,7 @@ export class Invariants implements Asserting {
     }
   }
 
-  /** Halts the outbox. A broken invariant of the protocol does so too. */
+  /** Halts the outbox. It is also called when an invariant of the protocol breaks. */
   halt(error: StoreError): void {
     if (this.broken !== undefined) return
     this.broken = error

@@ -47,8 +47,8 @@ export class RetriedWrites {
   // A tab repeats a call.
 
   /**
-   * True if this batch was executed before. If the batch's commit is still in flight, this waits
-   * for it, because a batch whose commit fails counts as not executed.
+   * True if this call, a batch of writes, was executed before. If the batch's commit is still in
+   * flight, this waits for it, because a batch whose commit fails counts as not executed.
    */
   async hasBatch(call: TabCall): Promise<boolean> {
     await this.#steps.deduplication.load()
@@ -107,8 +107,9 @@ export class RetriedWrites {
   }
 
   /**
-   * Returns true if the retry goes to the owners. They know best what has become of an acknowledged
-   * write.
+   * Returns true if the retry is sent to the owners, and is not answered from the outbox. That is
+   * so for an acknowledged write while the owners can be reached, because only they know whether
+   * another write has superseded it since.
    */
   #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
     return (
@@ -135,10 +136,12 @@ export class RetriedWrites {
   }
 
   /**
-   * Call when a read has shown what became of a retried write. From now on the local view shows
-   * that whole record in place of the write. Showing only the write with the record's context would
-   * be wrong: the context would hide the values that other writes have replaced, and those other
-   * writes would be missing.
+   * Call with the owners' record, which was read after a retry to learn what became of the write.
+   * From now on the local view shows that whole record in place of the write.
+   *
+   * Showing only the write with the record's context would be wrong. Say that Ada retries her
+   * write, and Ben has meanwhile replaced another sibling of the key. The context covers that
+   * sibling, and so hides it, but Ben's new value would not be shown either.
    */
   readBack(key: Uint8Array, request: RequestId, record: WholeRecord): void {
     const entry = this.#steps.entries

@@ -40,7 +40,11 @@ export function seenIn(run: Sealer, shown: WholeRecord, earlier?: Seen): Seen {
   return seenByWriter(shown, serversMs(run), earlier)
 }
 
-/** The `Seen` of a caller whose server-rendered HTML had these writes, if it had any. */
+/**
+ * The `Seen` of a user who edits a value in a server-rendered page. `writes` are the writes that
+ * the HTML showed. Her device may not have them yet, and her edit must supersede them all the same.
+ * Returns `undefined` if there are none.
+ */
 export function seenRendered(writes: Seen['writes'] = []): Seen | undefined {
   const dots = writes.map(({ dot }) => dot)
   return writes.length === 0 ? undefined : { context: withDots(emptyContext, dots), writes }
@@ -107,7 +111,10 @@ export function keyChange(run: Sealer, key: Uint8Array, shown: Shown): WatchChan
   return withLargeTexts(withSmallTexts(run, key, shown))
 }
 
-/** The parts of a result, without the texts of large values, which `withLargeTexts` adds. */
+/**
+ * The parts of a result, which gives each value both as bytes and as text. Only small values are
+ * decoded here. `withLargeTexts` adds getters that decode a large one at its first use.
+ */
 export function withSmallTexts(run: Sealer, key: Uint8Array, shown: Shown): WatchChange {
   return withContext(
     { key: key.slice(), ...contents(shown, run.protocol.members, smallTextOf) },
