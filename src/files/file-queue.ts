@@ -1,12 +1,16 @@
 /**
- * The durable queue of a device's uploads, copies and deletes. Each is one unsent *row*
- * (`device.ts`). `files.ts` calls this class to add, retry and discard rows, and `sender.ts` sends
- * them. An app moves a file by a copy and then a delete of the copy's *source*.
+ * The durable queue of a device's uploads, copies and deletes. Each is one unsent *row*, which is
+ * the device's metadata of one file (`device.ts`). `files.ts` calls this class to add, retry and
+ * discard rows, and `sender.ts` sends them.
  *
- * A row without a `kind` has a whole file, and a `'copy'` has no bytes. `from` is the path that the
- * server should copy. `unsentSources` is the chain of sources that were themselves unsent, with the
- * direct source last. `earlierSources` are older paths of the same bytes, in case the server has
- * lost `from`.
+ * There is no move. An app moves a file by a copy, and then a delete of the copy's *source*. These
+ * fields of a row describe a copy:
+ *
+ * - `kind` is `'copy'` if the device lacks the bytes. A row without a `kind` has the whole file.
+ * - `from` is the path that the server should copy.
+ * - `unsentSources` lists the sources that were themselves unsent. If Ada, offline, adds A, copies
+ *   A to B, and copies B to C, then C has `[A, B]`.
+ * - `earlierSources` are older paths of the same bytes, in case the server has lost `from`.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import { Mutex } from '../store/support/mutex.ts'
@@ -34,7 +38,10 @@ import {
 import type { Remote } from './remote.ts'
 import { dropParts } from './spool.ts'
 
-/** Names a new file in two steps, so that a wrong group is refused before a large file is hashed. */
+/**
+ * Makes the path of a new file. `group` is what the file belongs to, such as one board. There are
+ * two steps, so that an invalid group is refused before a large file is hashed.
+ */
 export type PathOf = (group: unknown) => (stored: Pick<Row, 'bytes' | 'hash'>) => string
 
 export interface FileQueueDependencies {
@@ -163,6 +170,8 @@ export class FileQueue {
     const isUnsentDelete = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
     if (path === undefined || !isUnsentDelete(rows.get(path))) return
     await rows.change(path, source => (isUnsentDelete(source) ? undefined : source))
+    // The source is rebuilt from the copy's row. If the source was itself a copy that the server
+    // had not made, `copy.from` is the path that it was to be copied from.
     const from = path === copy.from ? undefined : copy.from
     const wasSourceSent = unsentSources.length === 0
     const hasNothingToSend = kind === 'copy' && from === undefined

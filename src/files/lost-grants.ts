@@ -44,7 +44,8 @@ export class LostGrants {
     // A page may still show this file although the cache has evicted it. There is no row to drop
     // then, but the page must be told.
     if (rows.get(path) === undefined) announce({ kind: 'forbidden', path })
-    // Downloaded files have no `sentAt`, and are dropped at once.
+    // Only a file that this device has uploaded has a `sentAt`. The others were downloaded, and are
+    // dropped at once.
     for (const row of ofGroup.filter(row => row.sentAt === undefined)) await this.#drop(row)
     for (const row of ofGroup.filter(row => row.sentAt !== undefined && isDroppable(row))) {
       const rowState = row.path === path ? state : await catalog.stateForUser(row.path, closed)

@@ -64,7 +64,10 @@ export interface FileState {
   readonly isForbidden?: boolean
 }
 
-/** Only `copy`, `delete` and `url` lead here, and a group's files offer none of these calls. */
+/**
+ * Returns the catalog, which must exist. Only the calls `copy`, `delete` and `url` of an app's
+ * files use this. A group's files, which have no catalog, offer none of these calls.
+ */
 export function catalogOf({ catalog }: Remote): Catalog {
   assert(catalog !== undefined, 'only files with a catalog are copied, deleted or linked to')
   return catalog

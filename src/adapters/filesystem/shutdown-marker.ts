@@ -21,7 +21,10 @@ const KEY = Buffer.from(shutdownMarkerFile)
 /** Acknowledged bytes by the name of the log. */
 export type LogLengths = ReadonlyMap<string, number>
 
-/** A marker is a list of these. One that an early release has stored lacks the third part. */
+/**
+ * A marker is a list of these, one for each log. `files` is the fingerprint from `identityOfFiles`,
+ * which the markers of early releases lack.
+ */
 type MarkerEntry = readonly [log: string, bytes: number, files?: string]
 
 /** Writes the marker into the database at `path`. */

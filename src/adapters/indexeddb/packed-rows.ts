@@ -17,7 +17,7 @@ export type PackedRow = readonly [text: string, row: Uint8Array | undefined]
 
 export interface Packed {
   readonly rows: readonly PackedRow[]
-  /** Accounted bytes of the storage after a log entry; 0 in a page. */
+  /** In a log entry, the bytes of all keys and values in the storage after it. In a page, 0. */
   readonly total: number
 }
 

@@ -1,7 +1,9 @@
 /**
- * Read-ahead for many keys in ascending order, as a transfer of copies to another peer reads them.
- * Small rows are stored in *pages*, which are IndexedDB records of many sorted rows. Such keys
- * mostly share a few pages, and without read-ahead each key would fetch its page again.
+ * Speeds up a read of many keys in ascending order, such as a transfer of copies to another peer
+ * makes. Small rows are stored in *pages*, which are IndexedDB records of many sorted rows. Such
+ * keys mostly share a few pages, and without read-ahead each key would fetch its page again. So the
+ * storage first reads a sample of the keys, which brings those pages into its cache, and only then
+ * all of the keys.
  */
 import { compareBytes } from '../../dynamo/core/bytes/bytes.ts'
 

@@ -64,6 +64,9 @@ export async function startHost(options: HostOptions): Promise<Host> {
     services: {
       ...platformSettings?.services,
       ...options.services,
+      // These three services only patch or check libp2p. The first cancels a timer at the stop. The
+      // second throws if yamux cannot be given a frame limit. The third sends the handshake of
+      // Noise together with the proposal to use it.
       addressUpdateStopper,
       checkYamux,
       optimisticEncryption,
@@ -100,8 +103,9 @@ interface Registrar {
  * Blocks all protocols except the hello for peers that are not admitted: identify, gossip, relaying
  * and the signalling of WebRTC wait until the peer's hello, which carries its ticket, is accepted.
  * The store's own two protocols, the *lanes*, are exempt, because the hello travels on one of them.
- * (libp2p has middleware for this, but it calls a handler once more for each stream that came
- * before.)
+ *
+ * This patches the registrar, although libp2p has middleware for such checks. That middleware calls
+ * a handler once more for each stream that came before.
  */
 function requireAdmission(registrar: Registrar, { admission }: HostOptions): void {
   const handle = registrar.handle.bind(registrar)

@@ -393,9 +393,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   /**
-   * Returns true if this peer stays connected to `peer` as part of a full mesh. The peers at the
-   * relays form one while they fit within the limit of connections. The neighbours that the ring
-   * chooses would not be enough, because most of them may be away.
+   * Returns true if this peer stays connected to `peer` because both are at a relay. The peers at
+   * the relays all connect to each other, as long as they fit within the limit of connections.
+   * Connecting only to the neighbours that the ring chooses would not be enough, because most of
+   * those may be offline.
    */
   #isMeshed(peer: PeerId): boolean {
     return (
@@ -517,6 +518,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #admitted(session: Session, connection: Connection): void {
     const [host, port] = endpointOf(connection.remoteAddr)
     this.#host?.pendingConnections?.admitted(host, Number(port), session.peer)
+    // The frames of a stranger are limited, and an admitted peer is freed of that limit.
     trustMuxer(connection)
     this.#sessionTable.opened(session)
     if (this.#sessionTable.current(session.peer) === session)
@@ -684,6 +686,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       reach: peer => this.#reach(peer),
       dialsEveryJoin: () => this.#handlers?.isClient === true,
       isDialable: () => this.#addresses.length > 0,
+      // The two ends of a relayed connection take turns at upgrading it to WebRTC, and the `leader`
+      // begins. A peer that cannot be dialled by WebRTC makes all tries `alone`.
       webRtcRole: peer => {
         if (!this.#options.listen.includes('/webrtc')) return 'alone'
         return this.#sessionTable.current(peer)?.isOpener === true ? 'leader' : 'follower'
@@ -715,6 +719,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       options: this.#options,
       host: () => this.#host?.libp2p,
       ownAddresses: () => this.#addresses,
+      // `edgeAddresses` has addresses only for another server. A member must reach that very
+      // server, if need be through a load balancer, while any server will do for a client.
       isBehindBalancer: peer =>
         this.#handlers?.isClient !== true &&
         (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,

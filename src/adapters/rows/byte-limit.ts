@@ -16,8 +16,9 @@ export class ByteLimit {
   }
 
   /**
-   * Returns the error that refuses a growth from `bytes` by `growth`, or `undefined` if the storage
-   * may grow. The write may use the fraction `reserveShare` of a reserve beyond the limit.
+   * Returns `ERR_QUOTA` if a storage of `bytes` may not grow by `growth`, and otherwise
+   * `undefined`. Beyond the limit there is a reserve for urgent writes, such as deletes.
+   * `reserveShare`, from 0 to 1, says how much of that reserve this write may use.
    */
   refuse(bytes: number, growth: number, reserveShare: number): StoreError | undefined {
     return this.#isLifted ? undefined : refuseBeyond(this.bytesMax)(bytes, growth, reserveShare)

@@ -24,6 +24,7 @@ const formerIdsMax = 100
 
 /** Remembers the person's ids in a group that this device is about to forget. */
 export function withFormerIds(person: OwnPerson, group: KnownGroup): OwnPerson {
+  // She has only opened a read-only link, so the group lists no id of hers.
   if (isUnlistedViewer(group)) return person
   const origin = originOf(group.invite)
   const added = membershipOf(group)

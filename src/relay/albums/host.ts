@@ -15,8 +15,9 @@ import type { FileLedger } from './quotas.ts'
 export type AlbumBucket = Pick<Bucket, 'replace' | 'read' | 'list' | 'delete'>
 
 /**
- * Orders the writes to a bucket, and stops a process that a newer process has superseded. On
- * Node.js, the fence is the mailboxes' `Claim`. In a Worker, it is a plain counter.
+ * Orders the writes to a bucket, and stops a relay process once a newer process has taken that
+ * bucket over. On Node.js, albums use the same fence as the mailboxes, their `Claim`. In a Worker,
+ * the fence is a plain counter.
  */
 export interface Fence {
   /** Returns a stamp for a new object: 20 hexadecimal digits that sort after all earlier stamps. */
@@ -45,7 +46,10 @@ export interface Neighbour {
   lend(borrower: string): Promise<readonly string[]>
   /** Reads one MiB of a file. Resolves to `undefined` if this album lacks those bytes. */
   chunk(name: string, index: number): Promise<Uint8Array | undefined>
-  /** Reads a suspect file again, and drops it unless it is intact. */
+  /**
+   * Called after a read has met a damaged chunk. Reads the file again, and drops it unless it is
+   * intact.
+   */
   verify(name: string): Promise<void>
 }
 
@@ -57,6 +61,7 @@ export interface AlbumHost {
   readonly limits: FileLimits
   readonly sha256: HashFunction
   readonly fence: Fence
+  /** Knows the size of all albums, and applies the quotas of each address and of the relay. */
   readonly ledger: FileLedger
   readonly hasMailbox: (id: string) => Promise<boolean>
   readonly neighbour: (id: string) => Neighbour

@@ -1,7 +1,9 @@
 /**
  * An LRU cache of album *records*, each of which lists one group's files at a relay (`record.ts`).
- * It is limited by the number of entries: files, uploads and borrowing albums. An evicted record is
- * read from the bucket again.
+ * An evicted record is read from the bucket again.
+ *
+ * Records differ in size, so the cache is limited by their *entries*. A record has an entry for
+ * each file, for each unfinished upload, and for each other album that uses (*borrows*) its files.
  */
 import type { Base } from './record-format.ts'
 import type { AlbumRecord } from './record.ts'
@@ -13,6 +15,7 @@ const overheadEntries = 16
 
 export interface Loaded {
   readonly record: AlbumRecord
+  /** The stored snapshot of the record's files. A save writes the differences from it. */
   readonly base: Base
 }
 

@@ -7,8 +7,8 @@ import type { SimulatedStorage } from './simulated-storage.ts'
 const rows = new WeakMap<Uint8Array, LocalRow>()
 
 /**
- * A replica row as it is on a simulated disk. All checks look at the same rows, so each is read
- * once.
+ * Decodes a replica row of a simulated disk. All checks look at the same rows, so the result is
+ * cached.
  */
 export function storedRow(value: Uint8Array): LocalRow {
   const row = rows.get(value) ?? decodeRow(value)

@@ -44,8 +44,9 @@ function rowsOf(batch: readonly StorageOperation[]): readonly Row[] {
 }
 
 /**
- * Yields all rows for a snapshot. A record follows its large values, so that a reader holds only
- * those of one record.
+ * Yields all rows for a snapshot. The caller's `files`, which are rows about the backed-up files,
+ * come first. Each record comes right after its large values, so whoever reads the snapshot needs
+ * to keep only the large values of one record in memory.
  */
 export async function* allRows(
   storage: Storage,
@@ -64,8 +65,8 @@ export async function* allRows(
 }
 
 /**
- * Yields the large values at these keys. One that has gone meanwhile was superseded, and a segment
- * has its successor.
+ * Yields the large values at these keys. A value that has gone since its record was read is
+ * skipped. A later write has superseded it, and that write is backed up in a segment.
  */
 async function* rowsAt(
   storage: Storage,

@@ -25,7 +25,10 @@ export class Semaphore {
   readonly #heldKeys = new Set<string>()
   #held = 0
 
-  /** While no more than `negligible` permits are held, a waiter enters whatever its weight. */
+  /**
+   * While no more than `negligible` permits are held, a waiter enters whatever its weight, even
+   * beyond `permits`. So the heaviest work need not wait until the semaphore is quite empty.
+   */
   constructor(permits: number, negligible = 0) {
     this.#permits = permits
     this.#negligible = negligible

@@ -53,6 +53,8 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
     try {
       if (repair.files.names.length === 0) throw emptyError(location)
       const saved = await repair.save()
+      // The scratch folder gets a `FORMAT` file that says that it has a database, because the
+      // caller opens it as a storage.
       await markHasRows({ path: repair.scratchFolder })
       const apply = async (): Promise<string> => {
         const aside = await freeName(claim.path)

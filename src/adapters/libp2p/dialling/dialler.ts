@@ -1,17 +1,18 @@
 /**
- * Makes one attempt to reach a peer: it tries the peer's addresses one after the other, until one
- * leads to an admitted session. A URL is first resolved to addresses through its *list of peers*
- * (`../peer-list.ts`). Each failure is diagnosed as an *obstacle* (`obstacles.ts`).
- * `connection-supervisor.ts` decides when to dial.
+ * Makes one *attempt* to reach a peer, which is one call of `dial`. `connection-supervisor.ts`
+ * decides when to dial.
  *
- * A *reach* says how well a peer is connected (`../reach.ts`). A *barrier* is a reason why an
- * address may not be dialled at all. A *front address* is the host and port of a URL to join by,
- * which may be a proxy or a load balancer.
+ * An attempt has a *try* for each of the peer's addresses, one after the other, until one leads to
+ * an admitted *session*, which is a connection with its hello exchange. A try has a short timeout,
+ * so that a dead address does not hold up the next. One extra *long try* at the end gives a slow
+ * link its chance. Each failure is diagnosed as an *obstacle* (`obstacles.ts`).
  *
- * A *session* is a connection with its hello exchange. The *list of peers* is the file
- * `dynamesh.json` that a web server serves. An *attempt* is one call of `dial`, and has a *try* for
- * each address. A try has a short timeout, so that a dead address does not hold up the next. One
- * extra *long try* at the end gives a slow link its chance.
+ * An app may join by a URL. That URL is first resolved to addresses through its *list of peers*,
+ * the file `dynamesh.json` that the web server there serves (`../peer-list.ts`). The URL's own host
+ * and port are its *front address*, which may be a proxy or a load balancer.
+ *
+ * A *reach* says how well a peer is connected: not at all, relayed, by WebRTC, or directly
+ * (`../reach.ts`). A *barrier* is a reason why an address may not be dialled at all.
  */
 import type { Libp2p } from '@libp2p/interface'
 import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'

@@ -43,7 +43,10 @@ export interface RelaySocketOptions {
   readonly offersWebRtc: boolean
   /** A socket that was opened in advance, which is used if it has the right URL. */
   readonly early?: OpenedSocket | undefined
-  /** The one topic of this socket, at a relay that has asked for that. */
+  /**
+   * Some relays want a separate socket for each topic, and say so by a refusal (`needsTopic`). This
+   * is then the one topic of this socket, which goes into its URL.
+   */
   readonly topic?: PeerId | undefined
   describeCircuit(peer: PeerId): Pick<AbstractMultiaddrConnectionInit, 'remoteAddr' | 'log'>
   /** A peer has come or gone. A newcomer is one that has come after this peer. */
@@ -80,8 +83,9 @@ const pongTimeout = { waitMs: 1000, bytesPerMs: 8 } as const
  */
 const probeAfterMs = 2000
 /**
- * A socket that was opened between two networks never connects. So a spare is replaced after this
- * time and the round trips of TCP, TLS and the upgrade.
+ * A socket that was opened while the phone was changing networks never connects. So a silent spare
+ * is replaced by another after `waitMs`, plus the round trips of TCP, TLS and the WebSocket
+ * upgrade.
  */
 const spareTimeout = { waitMs: 3000, roundTrips: 4 } as const
 

@@ -79,8 +79,9 @@ export class PacedWindow implements LaneWindow {
   }
 
   /**
-   * Rounds to whole packets. The receiver sends no credit for less than half a packet, so that
-   * little must not fill the smallest window.
+   * True if less than half a packet of the window is free. The receiver sends no credit for less
+   * than half a packet. If so few bytes in flight filled the smallest window, the lane would wait
+   * for a credit that never comes.
    */
   get isFull(): boolean {
     return this.#freePackets < 1

@@ -25,9 +25,10 @@ import { reasonOf } from '../../../store/support/text.ts'
 import type { LocalAccess } from '../../access/access.ts'
 
 /**
- * The functions that copy a database, which exist as source text so that a child process can run
- * them. An app needs such a process, or it could lose its own locks of SQLite. A command holds no
- * such lock, so it runs them in its own process.
+ * The functions that copy a database. They are shared with an app's continuous backup, and exist as
+ * source text so that the app can run them in a child process. In its own process, the app could
+ * lose the file locks that its SQLite holds. This command holds no such lock, so it evaluates the
+ * text in its own process.
  */
 const snapshot = runInThisContext(sqliteSnapshotSource) as SqliteSnapshot
 const busyMs = 30_000
@@ -56,6 +57,7 @@ export async function snapshotOf(
   try {
     const isCopied = await copyBetweenWrites(await realpath(file), copy, app)
     if (!isCopied) await snapshot.copyAsReader(file, copy, busyMs)
+    // A copy that was made without a lock includes the write-ahead log, if there was one.
     else if (existsSync(`${copy}-wal`)) checkpoint(copy)
   } catch (cause) {
     const message = `The database ${file} cannot be saved: ${reasonOf(cause)}. Let no transaction stay open.`

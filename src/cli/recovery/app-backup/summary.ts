@@ -9,7 +9,7 @@ export interface AppSummary {
   readonly takenAt: string
   /** The number of stored keys, or `undefined` for an app server that stores nothing. */
   readonly copies: number | undefined
-  /** The uploads, the key and the app's own files. */
+  /** The number of saved files: the uploads, the key and the app's own files. */
   readonly files: number
   readonly hasKey: boolean
 }
@@ -19,8 +19,9 @@ export async function hasKey(folder: string, label: AppLabel): Promise<boolean> 
 }
 
 /**
- * True if this is the key of the app with this label. The key's file can have an earlier key, if a
- * variable gives the present one.
+ * True if `key` is the signing key of the app that `label`, the manifest of its data folder,
+ * describes. That a key file exists is not enough: if the app gets its key from an environment
+ * variable, the file may still have an earlier key.
  */
 export async function isKeyOf(key: string, { authority }: AppLabel): Promise<boolean> {
   const { authorityOf } = await import('../../../platforms/nodejs/authority.ts')

@@ -63,6 +63,10 @@ export function parseFlagText(flag: Flag, where: string, text: string): FlagValu
   return flag.isName === true ? parseName(where, text) : text
 }
 
+/**
+ * Refuses a name with characters that look like a mistake, such as quotes around it. A user who
+ * means those characters writes `exactMark` before the name, and the mark is removed here.
+ */
 function parseName(where: string, text: string): string {
   const stray = text.startsWith(exactMark) ? undefined : strayCharacters(text)
   if (stray !== undefined)

@@ -123,10 +123,10 @@ export async function writeCard(peer: Peer, card: Card): Promise<void> {
 }
 
 /**
- * Copies the roster's people into the directory after a handover. Ada hands the group to Ben by a
- * roster that she signs, and that lies under her key. A newcomer knows only the new link, which
- * names Ben, and so looks for a roster under his key. Until Ben's next visit there is none, so the
- * newcomer's page shows this copy.
+ * Copies the roster's people into the directory after a change of owner. Relays store each roster
+ * under the key of its signer. Ada hands the group to Ben by a roster that she signs, so it lies
+ * under her key. A newcomer knows only the new link, which names Ben, and so looks for a roster
+ * under his key. Until Ben's next visit there is none, so the newcomer's page shows this copy.
  */
 export async function writeRosterCopy(peer: Peer, group: KnownGroup): Promise<void> {
   const { roster, signer } = membershipOf(group).link
@@ -207,6 +207,7 @@ export function peopleOf(
     members: all.filter(({ isMember }) => isMember),
     personOf: (id = '') => byId.get(aliasOf(id)) ?? byId.get(personByDevice.get(id) ?? ''),
     ...(withRoles && { invitations: shownInvitations(withRoles, group.invite) }),
+    // An owner also sees who has lost a device, and waits for her new key to be confirmed.
     ...lockoutsField(group, cards)
   }
 }

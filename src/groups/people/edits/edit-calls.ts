@@ -66,6 +66,8 @@ export function editCalls(host: PeopleHost, attachments?: Attachments): EditCall
         const chosen = missing.filter(edit => only?.has(edit.id) ?? true)
         // The files go first, so that no crash leaves an accepted entry without its photo.
         await attachments?.add(peer, file, chosen.map(previewOf))
+        // Cy's file could give a dot of Ben's as her own, and accepting that edit would then hide
+        // his write. So `accept` must know which dots belong to members.
         const isMemberDot = await memberDotTest(peer, await groupWithId(host, id))
         for (const edit of chosen) await accept(peer, edit, isMemberDot)
         await hasUploaded(host, peer)

@@ -87,8 +87,9 @@ function entryOf(group: KnownGroup): KeyringGroup {
 }
 
 /**
- * Merges all but the groups. Like each merge in this file, it returns the same JSON as its first
- * argument if the second argument adds nothing. Callers rely on that to skip a write.
+ * Merges all fields of two keyrings except their groups. Like each merge in this file, it returns
+ * the same JSON as its first argument if the second argument adds nothing. Callers rely on that to
+ * skip a write.
  */
 export function mergePerson<Kept extends Pick<Keyring, 'name' | 'keyrings' | 'forgotten'>>(
   kept: Kept,
@@ -229,10 +230,12 @@ function abandonedBy(guest: KeyringGroup, old: KeyringGroup): readonly string[] 
 }
 
 /**
- * Returns the clusters that `entry` has left. The link of `other` is added in two cases, so that
- * the device of `other` moves on to the link of `entry`. Its owner has replaced it. Or it is from
- * before the person's removal: no roster has a new link for the key that she had there, so only the
- * keyring can lead that device on.
+ * Returns the clusters that `entry` has left. In two cases the link of `other` is counted among
+ * them, so that the device of `other` moves on to the link of `entry`:
+ *
+ * - The owner of that link has replaced it.
+ * - That link is from before the person's removal. No roster has a new link for the key that she
+ *   had there, so only the keyring can lead that device on.
  */
 function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly string[] {
   const isAbandoned = ({ invite }: KeyringGroup): boolean =>
@@ -281,8 +284,9 @@ function keptCopies(
 }
 
 /**
- * True if all devices have forgotten the group, or if this device has. A person who joins the group
- * again gets a new key, so her old keys in `declined` do not hide the group then.
+ * True if all devices have forgotten the group, or if this device has. `declined` has the person's
+ * keys in the groups that this device has forgotten. If she joins the group again she gets a new
+ * key, which is not in `declined`, so the group then comes back to this device.
  */
 function isForgotten(entry: KeyringGroup, person: OwnPerson): boolean {
   return (

@@ -2,10 +2,11 @@
  * Encrypts single fields of a *roster*, the owners' signed list of a group's people
  * (`../formats/roster.ts`).
  *
- * Cy can still read the group's rosters after her removal, since that is how she learns of it. But
- * she must not learn the names of later guests. So a name is *hidden*: encrypted under a key that
- * derives from the current invite link. An invitation's secrets are hidden under a key that only
- * the owners have.
+ * Say that Ada removes Cy from the group, which gives the group a new invite link. Cy can still
+ * read the group's rosters, since that is how she learns of her removal. But she must not learn the
+ * names of those who are invited later. So a name is *hidden*: encrypted under a key that derives
+ * from the current link, which Cy lacks. A roster also lists the invitations, whose secrets are
+ * hidden under a key that only the owners have.
  *
  *     base64url( nonce (12) | AES-256-GCM( the text in UTF-8 ) )
  */

@@ -17,6 +17,7 @@ type Dependencies = Pick<PushDependencies, 'hasMailbox' | 'clock' | 'report'> & 
 }
 
 const prefix = 'push/'
+/** A push is dropped if it would wait longer than this for its next attempt. */
 const waitMsMax = 3_600_000
 const sweepEveryMs = 86_400_000
 

@@ -70,6 +70,11 @@ export interface SyncListener {
 
 export class MailboxSync {
   readonly #url: string
+  /**
+   * What all steps of a round share. Its `client` makes the requests to the relay, `known` is what
+   * this device has merged of the mailbox, and `local` reads this device's replica. Its `signal`
+   * aborts when the peer stops, or its network is cut.
+   */
   readonly #exchange: Exchange
   readonly #listener: SyncListener
   readonly #rounds: Rounds
@@ -170,7 +175,10 @@ export class MailboxSync {
     else if (ageMs >= syncMs.poll) this.#relist()
   }
 
-  /** Resolves when the relay has durably erased the mailbox, or has opened it again. */
+  /**
+   * Erases the mailbox, or with `false` opens an erased mailbox again. Resolves when the relay has
+   * stored that durably.
+   */
   setErased(isErased: boolean): Promise<void> {
     return this.#mutex.run(async () => {
       try {

@@ -21,9 +21,9 @@ import { SegmentReader, type SegmentSource } from './segment-reader.ts'
 const snapshotMax = { listedBytes: 8 * 2 ** 20, decodedBytes: 32 * 2 ** 20, keys: 20_000 } as const
 
 export interface Snapshot {
-  /** By the names of their keys. Deletes are among them. */
+  /** The newest record of each key, by the key as a string. Tombstones are among them. */
   readonly records: ReadonlyMap<string, WholeRecord>
-  /** False if the member who filled the mailbox has not finished. */
+  /** False while the mailbox still lacks some of the group's data, as during its first upload. */
   readonly isWhole: boolean
 }
 

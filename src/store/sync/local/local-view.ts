@@ -94,6 +94,7 @@ export class LocalView {
   readonly cache: CachedCopies
   readonly stored: StoredView
   readonly overlay: Overlay
+  /** Joins the consecutive pages of a range read into one complete span (`read-pages.ts`). */
   readonly pages: ReadPages
   /**
    * Returns the watches that a key concerns. Watches outlive this run and its view, so they set
@@ -253,10 +254,11 @@ export class LocalView {
 
   /**
    * Call before a record from owners is applied. Say that a device has all messages of a chat up to
-   * 99, and then reads number 199 alone. Others may have been added in between, so the complete
-   * spans around a new item are cut short. That is not needed within the `current` spans, where a
-   * live feed brings every new item. This device's own writes say nothing about other writers, and
-   * cut no span.
+   * 99, in a complete span that reaches to the end of the list. It then reads number 199 alone. If
+   * the span stayed complete, the device would show 199 right after 99, although others may lie in
+   * between. So the complete spans around a new item are cut short. That is not needed within the
+   * `current` spans, where a live feed brings every new item. This device's own writes say nothing
+   * about other writers, and cut no span.
    */
   recordArrival(
     key: Uint8Array,
@@ -286,6 +288,9 @@ export class LocalView {
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
   confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
+    // A sibling may be hidden only because another sibling lists it as superseded. An
+    // acknowledgement may lack that list, so the list is carried over, or the old value would be
+    // shown again.
     const record = withHiddenWritesNamed(written, this.#inMemory(key))
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
@@ -326,14 +331,15 @@ export class LocalView {
 
   /** Call when the replica has stored a change of the key. */
   replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
+    // The item is new, and this device may have missed other new items around it.
     if (!hasValue(before) && this.#mayMissWrites(key)) this.recordArrival(key, record, false)
     // The cached copy is deleted only once the replica has all of its writes. A lagging replica may
     // get one write and still lack another that the user has seen, which would vanish from her
     // screen with the cached copy.
     if (this.cache.mayHave(key) && this.#dependencies.protocol.holds(key))
       void this.cache.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
-    // The cached copy says that the key was absent, but this write has arrived since. Left there,
-    // the copy could hide the write (`wasDeletedBy`).
+    // The cached copy says that the key was absent, but this write has arrived since. If the copy
+    // stayed, a read could conclude from it that the write has been deleted (`wasDeletedBy`).
     else if (this.cache.isAbsent(key)) this.cache.forget(key)
     for (const watch of this.watchesOf(key)) watch.replicaStored(key, record)
   }

@@ -1,17 +1,19 @@
 /**
  * A write barrier: a *dependent write* is sent only after all work before it. Offline, Ada adds the
  * photo of a receipt, saves a report, and presses "submit". That last write stays in the outbox
- * until the photo and the report are on the server. So every sync state counts it as unsent, and
- * once it is sent, nothing is left for her device to do. No other write waits for a dependent one,
- * so no cycle can form.
+ * until the photo and the report are on the server. While it waits there, the page's sync state
+ * shows it as unsent, and once it is sent, nothing is left for her device to do. Ordinary writes
+ * never wait for a dependent one, so no cycle can form.
  *
  * This class belongs to the *outbox*, the device's queue of unsent writes, where a write is an
  * *entry* and its `name` is its key as a string. The sender asks `holdsBack` before it sends a
  * dependent write. The app framework says which writes are dependent, and what their *dependencies*
  * are, such as "the files are uploaded" (`store/extension/policy.ts`).
  *
- * A *part* is a component of a tab with unsent work outside the outbox, such as a file queue. A
- * write is *released* once all that it waits for has reached the server.
+ * A dependent write waits for two things: the earlier ordinary writes in the outbox, and its
+ * dependencies. The work of a dependency is done outside the outbox, by a *part*, which is a
+ * component of a tab such as its file queue. A write is *released* once all that it waits for has
+ * reached the server.
  */
 import type { Dependency } from '../../extension/policy.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -99,10 +101,11 @@ export class DependentWrites {
   }
 
   /**
-   * Whether two dependent writes may be coalesced. They may not if the later one has further
-   * dependencies: Ada's "like" must not wait for the video that her next write needs. Nor is a
-   * key's first waiting write replaced while the device is online. If that happened again and
-   * again, the key would never be sent.
+   * Whether a later dependent write of a key may take the place of an earlier one, so that only one
+   * is sent. It may not if it has further dependencies: Ada's "like" must not wait for the video
+   * that her next write needs. Nor is a key's first waiting write replaced while the device is
+   * online. Each replacement would have to wait anew, so a key that is written all the time would
+   * never be sent.
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
@@ -110,7 +113,10 @@ export class DependentWrites {
     return this.#dependsOnlyOn(later, this.#dependenciesOf(earlier))
   }
 
-  /** True if the write waits for a part that may be the caller of `peer.sent()` (`sent.ts`). */
+  /**
+   * True if the write waits for a part that may itself be waiting for writes, by calling
+   * `peer.sent()`. If that call waited for this write, the two would deadlock (`sent.ts`).
+   */
   mayAwaitCaller(entry: OutboxEntry): boolean {
     if (!entry.isDependent || this.#isReleased(entry)) return false
     return this.#dependenciesOf(entry).some(({ mayAwaitWrites }) => mayAwaitWrites === true)

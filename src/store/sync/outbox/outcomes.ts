@@ -62,8 +62,8 @@ export function foundOutcome(dependencies: Dependencies, entry: OutboxEntry): Pu
 }
 
 /**
- * The outcome of a write that is on this device's disk. `request` is that of the entry, or of a
- * write that the entry stands for.
+ * The outcome of a write that is on this device's disk. `request` is the request id of the caller's
+ * write. It differs from the entry's own id if this entry has taken the place of that write.
  */
 export function storedHereOutcome(
   dependencies: Dependencies,

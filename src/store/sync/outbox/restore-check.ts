@@ -1,18 +1,18 @@
 /**
  * A device's recovery after the servers were restored from a backup, which lacks the latest writes.
- * The device *retains* its acknowledged writes for that case (`retention.ts`). It reads the key of
- * each, whether or not a screen shows it, and resends what the owners lack. Then it resubmits the
- * lost actions from its journal (`journal.ts`). `recovery.md` has the steps, under "After a
- * restore".
+ * The device *retains* its acknowledged writes for that case (`retention.ts`). The *check* reads
+ * the key of each retained write, whether or not a screen shows it, and resends what the owners
+ * lack. Then it resubmits the lost actions from the *journal*, which is the device's log of its
+ * acknowledged actions (`journal.ts`). `recovery.md` has the steps, under "After a restore".
  *
  * A server reports a restore in its hello, with the time of the restore (`atMs`) and of the backup
- * (`backupAtMs`). A device may also find that its cluster was *rebuilt*. That counts as a restore
- * whose times are unknown, and so 0.
+ * (`backupAtMs`). A device may also find that its cluster was *rebuilt*: it meets a new cluster of
+ * the same name. That counts as a restore whose times are unknown, and so 0.
  *
  * A *dependent* write, such as an action, is one that waits for all work before it
  * (`dependent-writes.ts`). Those are paused during the check, because they may need the lost
- * writes. To *rebase* a rejected write is to apply its user's change alone to the owners' value
- * (`rebasing.ts`).
+ * writes. A write's *receipt* is what the device has noted of its acknowledgement. To *rebase* a
+ * rejected write is to apply its user's change alone to the owners' value (`rebasing.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -96,8 +96,9 @@ export class RestoreCheck {
 
   /**
    * True while the other devices are probably resending too. A rejected write is then retried as it
-   * is, and not rebased. Say that Cleo has added a report to a job, and Ben has then closed the
-   * job. If his write were rebased at once, it would arrive first, and her report would be refused.
+   * is, and not rebased. Say that Cleo has added a report to a job, Ben has then closed the job,
+   * and the restore has lost both writes. If his write were rebased at once, it could close the job
+   * before her device has resent the report, and her report would be refused.
    */
   get areOthersResending(): boolean {
     return this.#dependencies.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs

@@ -1,21 +1,29 @@
 /**
- * Executes an update, which is a read-modify-write, at the running peer:
+ * Executes an update, which is a read-modify-write. The tabs of a site share one peer, and this
+ * file runs in the leader, the tab that runs that peer. The app's function, which computes the new
+ * value, stays in the *calling tab*. So the leader sends that tab the key's siblings and a *plan*,
+ * which is all of the write but its value. The tab answers with the whole write, and the leader
+ * writes it. That exchange is a *round*. If the leader closes meanwhile, the calling tab can give
+ * the next leader the very same write, so the update counts once.
  *
- * 1. Answer a retry from the outbox, if that has its first attempt.
- * 2. Read the key (`edit-basis.ts`). If the owners are slow, a put is meanwhile stored as a
- *    *draft*: a provisional write that is sent only if the page ends first.
- * 3. Run a *round*: the calling tab gets the siblings, decides on a value, and that is written.
+ * An update has these steps:
+ *
+ * 1. If the call is a retry, and the outbox has its first attempt, answer from there.
+ * 2. Read the key (`edit-basis.ts`).
+ * 3. Run a round.
  * 4. While concurrent writes leave siblings, run further rounds to merge them.
  *
- * The caller gets a *plan*, which is all of the write but its value, and answers with the whole
- * write. So a tab whose leader went away can give the next one the same write again, and its update
- * counts once.
+ * Step 2 may wait for the owners, and Ada may close her page during that wait. Two things keep her
+ * edit from being lost:
  *
- * `CallerGone` is the error for a calling tab that has closed. A *hurried* edit does not wait for
- * the owners, and is made to the local view (`edit-basis.ts`).
+ * - A *draft* is a provisional write that is stored in the outbox during the wait. The real write
+ *   replaces it. The draft is sent only if the page ends before the real write is made.
+ * - An *offer* is an early round, made of the local view, which the calling tab keeps in case its
+ *   page ends (`UpdateRound.standIn`).
  *
- * A device's *outbox* is its queue of unsent writes. `seen` is a write's causal context. A *shown*
- * edit is one that the calling tab has put on its screen before it made the call.
+ * A *shown* edit is one that the calling tab has put on its screen before it made the call. A
+ * *hurried* edit has stopped waiting for the owners, and is applied to the local view. `seen` is a
+ * write's causal context. `CallerGone` is the error for a calling tab that has closed.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -74,7 +82,10 @@ export interface UpdateRound {
    * answered with `siblings`.
    */
   readonly copy?: readonly SiblingInfo[]
-  /** True at the source of a move that will leave a forwarding address. */
+  /**
+   * True if this key is an entry that is being moved, and the move will leave a *forwarding
+   * address*, a further write that says where the entry has gone.
+   */
   readonly leavesAddress?: boolean
   /**
    * The owners have not answered yet. The write of this round is only stored, in case the page ends
@@ -103,17 +114,17 @@ export interface PlannedWrite extends WritePlan {
 }
 
 /**
- * An edit as its caller's screen has it. It is written as it is if that tab has gone before it
- * could be asked.
+ * An edit that the calling tab has already computed and put on its screen. If that tab closes
+ * before its round, this value is written unchanged.
  */
 export interface ShownEdit {
   readonly value: Uint8Array
-  /** The values that it was made to. */
+  /** The values to which the tab has applied the edit. */
   readonly base: readonly (Uint8Array | undefined)[]
   readonly expiresAtMs: number
   /**
-   * The calling tab adds it (`tabs/carrier.ts`), so that it can repeat the call as a retry if it
-   * comes back.
+   * The calling tab chooses this id (`tabs/carrier.ts`), so that the tab can repeat the call as a
+   * retry if it comes back.
    */
   readonly requestId?: RequestId
 }
@@ -122,7 +133,10 @@ export interface ShownEdit {
 export interface UpdateCall {
   /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
-  /** With any but `'always'`, a key that is not known yet counts as absent. */
+  /**
+   * When the read waits for the owners (`edit-basis.ts`). With any policy but `'always'`, a key
+   * that is not known yet counts as absent.
+   */
   readonly waitPolicy: WaitPolicy
   /** True if the calling tab wants an offer (`UpdateRound.standIn`) when the owners are slow. */
   readonly takesOffer: boolean
@@ -137,8 +151,9 @@ export class Updates {
   readonly #outbox: Outbox
   readonly #writes: Writes
   /**
-   * Direct writes that may have been stored. They never entered the outbox, and a retry must still
-   * send the same bytes.
+   * The writes that have failed with an unknown outcome, so that the owners may have stored them. A
+   * retry must send the same bytes. The outbox cannot supply those for a write that was sent
+   * directly, without entering the outbox.
    */
   readonly #indeterminateWrites = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
 
@@ -168,7 +183,8 @@ export class Updates {
     // An edit that is on the screen already must not wait for the read to learn of a missing grant.
     const isOnScreen = ['if-known', 'drafted'].includes(update.waitPolicy)
     if (isOnScreen) this.#run.tickets?.mustGrant('write', key)
-    // The copy is asked for first, because the owners' answer replaces it.
+    // A put also shows its caller the device's local copy (`UpdateRound.copy`). That copy is read
+    // first, because the owners' answer replaces it.
     const staleCopy = isPut ? this.#basis.staleCopy(key, request) : undefined
     const read = this.#basis.read(key, request, update.waitPolicy)
     const draft = isPut
@@ -200,6 +216,7 @@ export class Updates {
         draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
       written = await this.#runRound(key, basis, { ...update, decide }, request, lock, draft)
     } catch (error) {
+      // The calling tab has closed before it gave the real write, so the draft is sent instead.
       if (draft !== undefined && error instanceof CallerGone) this.#outbox.drafts.enter(draft)
       throw error
     } finally {
@@ -331,6 +348,7 @@ export class Updates {
       expiresAtMs: undefined,
       call: undefined
     }
+    // If the lock was released, another write of this key may have merged the siblings meanwhile.
     const wasReleased = await lock.reacquire()
     const reading = await this.#reads.read(key, request)
     return wasReleased && maximalSiblings(reading.record).length < 2
@@ -376,7 +394,9 @@ export class Updates {
   ): Promise<PutResult> | undefined {
     if (request.requestId === undefined) return undefined
     const { members } = this.#run.protocol
-    // The view may have its record from a feed, which leaves out the superseded writes.
+    // A retry is recognised by its request id, which a later sibling lists among its superseded
+    // writes. The local view's `record` may come from a change feed, which leaves out those lists,
+    // so the `confirmed` record is searched too.
     const earlier =
       earlierUpdate(record, request.requestId, members) ??
       earlierUpdate(confirmed, request.requestId, members)
@@ -440,7 +460,8 @@ export class Updates {
     try {
       write = await update.decide({ siblings, plan, isKept: reading.from !== 'owners' })
     } catch (error) {
-      // A draft stands for the edit already.
+      // If the calling tab has closed, the value from its screen is written. That is not needed if
+      // there is a draft, because `run` then has the draft sent.
       if (!(error instanceof CallerGone) || shown === undefined || draft !== undefined) throw error
       write = this.#asShown(shown, reading.record, plan.requestId)
     }
@@ -480,8 +501,8 @@ export class Updates {
         this.#run,
         maximalSiblings(record).map(each => ({ value: each.value, expiresAt: each.expiresAtMs }))
       ),
-      // Only the closed tab knew whether the servers must validate this edit by itself, so that is
-      // assumed.
+      // `isStep` says that the app's rules allow this write only after the key's earlier writes,
+      // and not in place of them. Only the closed tab knew whether that is so, so it is assumed.
       isStep: true
     }
   }
@@ -503,6 +524,7 @@ export class Updates {
     }
     // An `expiresAtMs` of 0 means no expiry.
     const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
+    // `isEdit` says that the value was computed from a fresh read, which a hurried edit lacks.
     const isEdit = !this.#basis.isHurried(key, request)
     const origin = {
       isEdit,
@@ -562,8 +584,9 @@ function withShownEdit(
   // find and send it. So the write names the draft's request ids as superseded.
   const seen = withUndotted(write.seen, shownDraft?.requests() ?? [])
   if (write.base === undefined || shown === undefined) return { ...write, seen }
-  // The screen may have shown edits that the owners have lost since. Its values join the base, so
-  // that a rebase does not take those edits for part of this one.
+  // A rebase takes the difference between `base` and the new value for the user's change. The
+  // screen may have shown earlier edits that the owners have lost since. So the values from the
+  // screen join the base, or a rebase would take those lost edits for part of this one.
   const expiresAt = keptExpiryMs(siblings) || undefined
   const shownBase = shown.base.map(value => ({ value, expiresAt }))
   return { ...write, seen, base: [...write.base, ...shownBase] }

@@ -1,14 +1,18 @@
 /**
- * The one watch of a list at a running peer, for all its ranges in all tabs. Each range has a
- * *window*, which is its live result (`range-window.ts`). The watch has in memory what the windows
- * need: first from the disk, and then from its source (`list-source.ts`).
+ * Keeps the live queries of one list up to date. Ada may show the newest 20 messages of a chat in
+ * one tab, and all of them in another. Each such range has a *window*, which is its live result
+ * (`range-window.ts`). All windows of the list share one `ListWatch`, in the tab that runs the
+ * peer.
+ *
+ * The watch has in memory the items that the windows need. It reads them from the disk first, and
+ * then gets their changes from its *source* (`list-source.ts`). The source is the owners' change
+ * feed (`ListFollower`), or at a full replica the peer's own copies (`ReplicaSource`).
  *
  * A *span* is an interval of keys. It is *loaded* once the disk's items in it are in memory, and
  * *followed* while the source brings its changes. A *name* is a key as a string.
  *
- * The source is the owners' change feed (`ListFollower`), or at a full replica the peer's own
- * copies (`ReplicaSource`). The methods from `confirmed` to `replicaStored` are those of
- * `ViewWatch`, by which the local view asks the watch, and tells it of reads and writes.
+ * The methods from `confirmed` to `replicaStored` implement `ViewWatch`, which documents them. By
+ * them the local view asks the watch for a key, and tells it of this peer's reads and writes.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
@@ -50,6 +54,8 @@ export class ListWatch implements ViewWatch {
     this.#peer = peer
     this.#signal = signal
     this.#failed = failed
+    // This device's own reads and writes change the items too. If an item then keeps differing from
+    // what the source has sent, `Mismatches` reads it again from the owners.
     const mismatches = new Mismatches({
       peer,
       signal,
@@ -72,10 +78,13 @@ export class ListWatch implements ViewWatch {
       wantsAll: () => this.#wantsAll(),
       missingSpan: () => this.#missingSpan('followed'),
       belongsInMemory: name => this.#belongsInMemory(name),
-      // An app may show an item both in the list and by itself, and the watch of that key may not
-      // be copying from this list yet. So the key's watch gets the record too. If it lagged, the
-      // user could edit its older value, and the newer write would briefly vanish from the list. An
-      // *unproven* record is from a replica that may be stale, so it only adds writes.
+      // An app may show an item both in the list and by itself, through a watch of that one key.
+      // That watch may not be copying from this list yet, so it gets the record too. If it lagged,
+      // the user could edit its older value, and the newer write would briefly vanish from the
+      // list.
+      //
+      // An *unproven* record is from a replica that may be stale. So its writes are merged in, but
+      // it does not count as the owners' full answer.
       itemReceived: (key, record, isUnproven) => {
         for (const watch of peer.view.watchesOf(key)) {
           if (watch === this) continue
@@ -284,8 +293,9 @@ export class ListWatch implements ViewWatch {
   }
 
   /**
-   * Drops the items that no window needs. In a chat, each new message pushes an old one out of the
-   * window. They are dropped in batches, so that each costs little.
+   * Drops the items that no window needs from memory. In a chat, each new message pushes an old one
+   * out of the window. So that a message costs little, nothing is dropped until the list has twice
+   * the needed items, plus `smallListMax`.
    */
   #trim(): void {
     const { visibleCount } = this.watched

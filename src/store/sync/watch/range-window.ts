@@ -1,15 +1,20 @@
 /**
- * One reader's window on a watched list. It keeps a dirty set of the items that have changed since
- * the reader last asked, and makes the next patch of those alone. So a slow reader has no queue,
- * and a change costs the same in a list of any length.
+ * One reader's *window* on a watched list. The window is the result of a live query: the items
+ * within its bounds, up to its limit. The *reader* is the tab that shows them, and has its own
+ * copy. It updates that copy by *patches* (`patches.ts`), which it gets from `take`. The first
+ * patches list all items, and later ones have only the changes.
  *
- * The window is the result of a live query: the items within its bounds, up to its limit. A *span*
- * is an interval of keys. The window is *current* while the list's change feed keeps it up to date.
- * Otherwise its items come from the cache, which the public API calls `'kept'`.
+ * The window keeps a dirty set of the items that have changed since the last patch, and makes the
+ * next patch of those alone. So no queue grows for a slow reader, and a change costs the same in a
+ * list of any length.
  *
- * An item's *name* is its key as a string. The watched list has three sets of spans. In `loaded`,
- * all that this device has is in memory. In `complete`, no item is missing. And `followed` is what
- * the feed keeps up to date.
+ * The window is *current* while the list's change feed keeps it up to date. Otherwise its items
+ * come from the cache, which the public API calls `'kept'`. It is *editable* if an edit need not
+ * wait for the owners, because the window is current or the device knows that it is offline.
+ *
+ * An item's *name* is its key as a string, and a *span* is an interval of keys. The watched list
+ * has three sets of spans. In `loaded`, all that this device has is in memory. In `complete`, no
+ * item is missing. And `followed` is what the feed keeps up to date.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -91,8 +96,9 @@ export class RangeWindow {
   }
 
   /**
-   * What the window lacks beyond these spans, if anything. It needs one more item than its limit,
-   * to know whether there is a `next`.
+   * Returns the part of the range that must still be read, given that `spans` have been read.
+   * Returns `undefined` if nothing is missing. The window needs one item more than its limit, to
+   * tell the reader whether the list goes on (`next`).
    */
   missingSpan(spans: readonly Span[]): MissingSpan | undefined {
     const { reverse } = this.#range
@@ -236,8 +242,8 @@ export class RangeWindow {
   }
 
   /**
-   * The patch for a range of which nothing is known. The reader first gets it when the device is
-   * offline, so that it does not wait in vain.
+   * Returns a patch without items, which says that nothing is known of the range. The first such
+   * patch is sent only when the device is offline, so that the reader does not wait in vain.
    */
   #unknownPatch(): RangePatch | undefined {
     const isEditable = this.#peer.run.connectivity.isOffline
