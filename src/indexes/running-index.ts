@@ -7,6 +7,10 @@
  *   as after the device's own edit.
  * - A *scan* of the cached copies replaces the stored index on a client that reaches no server.
  *
+ * The overlay remembers which writes the feed has brought (its *reports*), so that it knows when
+ * the stored index has caught up with an entry. Whenever the stored rows are replaced,
+ * `forgetReports` drops that knowledge.
+ *
  * The work goes in *rounds* (`#run`). A round follows the feed (`#follow`), and meanwhile finds out
  * when the index can answer (`#settle`). Three flags tell how far it is:
  * - *whole*: the index has been through the entire list, now or in an earlier visit.
@@ -72,7 +76,7 @@ export class RunningIndex<Value> implements ListListener {
    * seen outdated rows.
    */
   generation = 0
-  /** Why the feed has failed. It is tried again. */
+  /** Why the feed has failed. The feed is tried again. */
   error: StoreError | undefined
   /** Why the index is kept in memory only. */
   storageError: StoreError | undefined
@@ -124,18 +128,21 @@ export class RunningIndex<Value> implements ListListener {
     this.#notify([])
   }
 
+  /** Called when this tab has written an entry. `dot` is the id of that write, if it is known. */
   written(id: string, dot: string | undefined): void {
     const isBulk = this.overlay.stale.size >= staleEntriesMax && !this.overlay.has(id)
     if (!isBulk || !this.device.isFullReplica) this.#markStale(id, dot)
     else if (!this.#round.signal.aborted) this.restart()
   }
 
+  /** Called when the peer reports a change of its own copy of an entry, or of its outbox. */
   changed(id: string): void {
     // A feed that works brings this change by itself.
     const isWithoutFeed = this.isSettled && !this.isCurrent
     if (this.overlay.has(id) || isWithoutFeed) this.#markStale(id)
   }
 
+  /** Called when this tab has cleared the whole list. */
   cleared(): void {
     this.overlay.forgetReports()
     this.restart()
@@ -198,11 +205,16 @@ export class RunningIndex<Value> implements ListListener {
   async #load(): Promise<StoredIndex> {
     const stored = new StoredIndex(this.#records, this.#prefix)
     await stored.load()
+    // Entries that are unreadable, or that an expiry will change, have no stored rows. Marking them
+    // makes the next query read them into the overlay.
     for (const id of await stored.idsToReread()) this.overlay.markStale(id)
     return stored
   }
 
-  /** The records on the disk are deleted, because they may be damaged, or their space is needed. */
+  /**
+   * Keeps the index in memory from now on, because the disk has failed. The stored index is
+   * deleted, because it may be damaged, or its space may be needed.
+   */
   #fallBackToMemory(cause: unknown): void {
     if (this.#records !== this.device.records) throw cause
     this.storageError = storageErrorOf(cause)
@@ -343,8 +355,9 @@ export class RunningIndex<Value> implements ListListener {
   }
 
   /**
-   * Indexes the device's cached copies in memory. They may be newer than the stored index, which only
-   * follows while it is open. If they are not the whole list, the stored index is the better guess.
+   * Indexes the device's cached copies in memory, while no owner answers. They may be newer than
+   * the stored index, which follows the feed only while the app uses that index. But if the cache
+   * lacks a part of the list, the stored index is the better guess, and stays in use.
    */
   async #scan(signal: AbortSignal): Promise<void> {
     const scanned = await scanList(this, signal, this.#timeSlice())

@@ -1,7 +1,8 @@
 /**
  * Wraps IndexedDB's own requests and transactions in promises, for the storage's reads and commits.
- * Those do not use the library `idb`, for two reasons. They commit a transaction before its
- * requests have answered, and one failed request must not abort the others of its transaction.
+ * The storage does not use the library `idb` there, because it has two special needs. It commits a
+ * transaction before the requests in it have answered. And one failed request must not abort the
+ * other requests of its transaction.
  */
 
 export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {

@@ -1,6 +1,7 @@
 /**
- * `dynamesh delete`: deletes what a key has now, by a write of a tombstone. See `write-context.ts`
- * for what it supersedes.
+ * `dynamesh delete`: deletes a key by writing a tombstone. Unless the user gives the context of an
+ * earlier read, the key is read first, and the tombstone supersedes what that read has found
+ * (`write-context.ts`).
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

@@ -1,6 +1,7 @@
 /**
- * `dynamesh put`: stores bytes under a key, or edits an entry. See `write-context.ts` for what bytes
- * supersede.
+ * `dynamesh put`: stores bytes under a key, or with the app's model edits a collection's entry.
+ * Before it stores bytes, it reads the key, and the write supersedes the value that was read
+ * (`write-context.ts`). A given context, or `--add-sibling`, takes the place of that read.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { counted } from '../../dynamo/core/text/counted.ts'

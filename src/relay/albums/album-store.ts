@@ -5,9 +5,9 @@
  *
  * Only one relay process may write a bucket. Each process takes a *claim* on it, with a higher
  * number (*epoch*) than the process before, and that fences the older process off
- * (`mailboxes/claim.ts`). The albums use the mailboxes' claim as their `Fence`. All that is in
- * memory belongs to one claim, and lives in an `AlbumCatalog`. `AlbumStore` replaces that catalog
- * when the claim changes.
+ * (`mailboxes/claim.ts`). The albums take no claim of their own, and use that of the mailboxes,
+ * which this file calls the `fence`. What the relay remembers of its albums is valid only under one
+ * claim. So it all lives in an `AlbumCatalog`, which `AlbumStore` replaces when the claim changes.
  *
  * A *head* is the object in the bucket that lists an album's files. The *ledger* counts the albums'
  * bytes against their quotas. A *neighbour* is another album, whose stored files an album may share
@@ -156,6 +156,11 @@ class AlbumCatalog {
     }
   }
 
+  /**
+   * Returns the next albums to maintain, and counts them as maintained now. An album that `#scan`
+   * has found is due at once. So is one whose last maintenance seems a day or more in the future,
+   * because the clock was set back.
+   */
   takeDue(): readonly string[] {
     const wallMs = this.#host.clock.wallMs()
     const due = [...this.#albums]
@@ -170,7 +175,7 @@ class AlbumCatalog {
   }
 
   /**
-   * Lists all albums, and enters them in the ledger. A head's name has the album's size and the
+   * Lists all albums, and enters them in the ledger. A head's name has the album's size and the IP
    * address whose quota it counts against, so no object needs to be read.
    */
   async #scan(): Promise<void> {

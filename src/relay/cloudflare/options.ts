@@ -20,7 +20,11 @@ import { pushSettings, type RelayPushOptions } from '../push/options.ts'
 import { pushContext } from '../push/push-server.ts'
 import { dayMs, type DailyLimits, type RelayContext } from './runtime/context.ts'
 
-/** No object sees all topics, so their number has no limit. */
+/**
+ * The limits of a relay on Cloudflare. Each *topic*, under which the peers of one cluster find each
+ * other, has a Durable Object of its own there. Nothing counts all topics, so the two limits on
+ * their number are left out.
+ */
 export type WorkerRelayLimits = Omit<RelayLimits, 'topicsMax' | 'addressTopicsMax'> &
   MailboxLimits &
   DailyLimits
@@ -80,7 +84,8 @@ const { topicsMax, addressTopicsMax, ...peerLimitDefaults } = relayLimitDefaults
 const limitDefaults: WorkerRelayLimits = {
   ...peerLimitDefaults,
   ...mailboxLimitDefaults,
-  // With the reserve of an eighth, and SQLite's own pages, this stays below the free plan's 5 GB.
+  // A write that frees space may exceed this quota by an eighth. Even with that, and with SQLite's
+  // own pages, the mailboxes stay below the free plan's 5 GB.
   storedBytesMax: 3 * 2 ** 30,
   addressDailyRequestsMax: 30_000,
   mailboxDailyAppendsMax: 10_000

@@ -6,8 +6,8 @@
  * The same class serves on Node.js and on Cloudflare, and the `SocketHost` is what differs. On
  * Cloudflare, an idle Durable Object *hibernates*: it keeps the socket, and a new session is made
  * for it later. That session knows only the mailbox's id and the caller's address. It has forgotten
- * how many pushed bytes are unacknowledged, and which head the caller was last told, and may do
- * without both.
+ * how many pushed bytes are unacknowledged, and which head the caller was last told, and begins
+ * anew with both: it counts from zero, and tells her the head again at her next ping.
  *
  * The socket has no frame for a refusal. The relay closes it, and the member repeats her request by
  * HTTP, where she is told the reason.
@@ -58,8 +58,10 @@ export interface SocketHost {
   /** Sends a frame. Throws a refusal if the member exceeds a limit or reads too slowly. */
   send(text: string): void
   /**
-   * Says that an event is on its way. A host that answers pings by itself must leave them to the
-   * session until `told` settles, or a pong would overtake the event, and confirm an outdated head.
+   * Tells the host that a frame is about to be pushed, and `told` settles once it is sent.
+   * Cloudflare answers pings by itself, and a member takes a pong as proof that she knows the head.
+   * If Ben got a pong before the frame with Ada's append, he would believe that he is up to date.
+   * So until `told` settles, such a host must pass pings to this session.
    */
   readonly whileTelling?: ((told: Promise<void>) => void) | undefined
   /** Closes the socket. */
@@ -186,8 +188,9 @@ export class SocketSession implements Writer {
   }
 
   /**
-   * Describes an append to the reader. A reader who falls behind gets only the segment's name, and
-   * so she can skip the segments that are replaced before she catches up.
+   * Makes the frame that tells this member of another member's append. She acknowledges the pushed
+   * bytes by `ack` frames. While too many are unacknowledged, she gets only the segment's name, and
+   * fetches the segment later, unless a newer one has replaced it by then.
    */
   #eventOf({ name, header, segment }: Appended): RelayEvent {
     const fits = this.#unacknowledgedBytes + segment.length <= pushWindowBytes

@@ -8,7 +8,10 @@
 import { assert } from '../../dynamo/core/errors.ts'
 import { promisesSettled } from './promises-settled.ts'
 
-/** Events within one moment; past it the run would never end, and stops with an error instead. */
+/**
+ * The most events at one virtual time. More mean that events schedule each other without a delay,
+ * so that the run would never end. It stops with an error instead.
+ */
 const eventsPerMomentMax = 200_000
 
 export class VirtualTime {
@@ -45,7 +48,10 @@ export class VirtualTime {
     this.#scheduled += 1
   }
 
-  /** If `work` fails, its error is thrown at whoever lets time pass. Nobody else could catch it. */
+  /**
+   * Watches a promise that nobody awaits. If it rejects, the `run`, `runUntil` or `step` that
+   * advances the clock throws its error.
+   */
   watch(work: Promise<unknown>): void {
     work.catch((error: unknown) =>
       this.after(0, () => {

@@ -4,8 +4,9 @@
  * (`lease.ts`), so an idle server sends empty ones as heartbeats.
  *
  * Rows collect in `#next` while `#sending` is uploaded. The *tip* is the last segment in the
- * bucket. A segment's `mark` is `'resumed'` if rows before it were dropped, and `'stopped'` if it
- * is the last.
+ * bucket. A segment's `mark` tells a restore how it follows the earlier ones. It is `'resumed'` if
+ * this class has dropped rows before it to bound its memory, and `'stopped'` if the server stops
+ * and releases the lease with it.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { streamObjectBytes, streamUnsentBytesMax } from '../../dynamo/core/limits.ts'
@@ -26,9 +27,11 @@ export interface SenderDependencies {
   readonly failed: (error: unknown) => void
   /** Called when a segment has been under way for `overdueMs`. */
   readonly overdue: () => void
+  /** Called when another process has written the next segment, and so has taken the lease. */
   readonly takenOver: () => void
   /** Records in the local checkpoint that the storage has the rows of this segment. Never rejects. */
   readonly checkpoint: (segment: number) => Promise<unknown>
+  /** Called when unsent rows were dropped. `sinceMs` is when the oldest of them was added. */
   readonly dropped: (sinceMs: number) => void
 }
 
@@ -53,7 +56,11 @@ class PendingSegment {
 export class Sender {
   /** The last segment that the bucket has. */
   tip: Tip
-  /** Fields for the headers of the next segments. */
+  /**
+   * Fields for the headers of the next segments, which `maintenance.ts` updates. `noted` is the
+   * segment number that the server has recorded on its own disk. `hasBase` is true once the bucket
+   * has had a snapshot, a full copy of the server's rows.
+   */
   readonly headFields: { noted: number; hasBase: boolean }
   readonly ended: Promise<void>
   readonly #dependencies: SenderDependencies
@@ -83,7 +90,8 @@ export class Sender {
   add(rows: readonly Row[]): void {
     if (rows.length === 0 || this.#state === 'ended') return
     const next = this.#next
-    // Memory is bounded, so too many unsent rows are dropped. The next snapshot brings them.
+    // The rows pile up while the bucket is slow or away, so beyond a limit they are dropped from
+    // memory. They are still on the server's disk, and the next snapshot uploads them.
     if (next.bytes > streamUnsentBytesMax) {
       next.rows.clear()
       next.bytes = 0
@@ -174,7 +182,10 @@ export class Sender {
     return Math.min(heartbeatMs, Math.max(readyAtMs, this.#budget.allowedAtMs))
   }
 
-  /** False if another process has written this segment. */
+  /**
+   * Uploads the next segment, and retries until that succeeds or the sender ends. Resolves to false
+   * if another process has written a segment of this number, and so has taken the lease.
+   */
   async #send(): Promise<boolean> {
     const { sealed, clock } = this.#dependencies
     const unsent = this.#next
@@ -185,8 +196,9 @@ export class Sender {
     const { id, last, head: before } = this.tip
     const mark = unsent.mark ?? (this.#state === 'stopping' ? 'stopped' : undefined)
     const atMs = timeAfter(before.atMs, clock)
-    // The segment's number is stored locally before the upload. An older copy of the data folder
-    // then has a lower number, which shows that it lacks these rows.
+    // The segment's number is stored on the server's disk before the upload. If somebody later
+    // starts an older copy of the data folder, that copy has a lower number than the bucket, which
+    // shows that it lacks these rows.
     if (unsent.rows.size > 0) await this.#dependencies.checkpoint(last + 1)
     const head = { ...before, ...this.headFields, atMs, mark }
     const name = segmentName(id, last + 1)

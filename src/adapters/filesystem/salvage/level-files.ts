@@ -2,10 +2,10 @@
  * Checks the files of a LevelDB database before it is opened. Nothing is written here.
  * `level-repair.ts` decides from the result whether to open, repair or refuse the database.
  *
- * LevelDB does not check them: without `CURRENT` it begins a new database and deletes the files of
- * the old one, a log that is missing counts as an empty one, and a table that was cut short is
- * noticed only when it is read. So the files are compared with the manifest, which names them all,
- * and with their checksums.
+ * LevelDB does not check its files itself: without `CURRENT` it begins a new database and deletes
+ * the files of the old one, a log that is missing counts as an empty one, and a table that was cut
+ * short is noticed only when it is read. So the files are compared with the manifest, which names
+ * them all, and with their checksums.
  *
  * LevelDB keeps its rows in write-ahead *logs* and in sorted *tables*, whose names have rising
  * numbers. `CURRENT` names the manifest. The *shutdown marker* is our own file, with the length of

@@ -1,6 +1,7 @@
 /**
- * Estimates rate and time left from a sliding window, so that a slow start is soon forgotten. It is
- * shown as an estimate, because the remaining work may grow.
+ * Estimates the speed and the remaining time for the progress bar of a *move*, in which a peer
+ * transfers partitions after a ring change (`move-lines.ts`). Only the last ten seconds count, so a
+ * slow start is soon forgotten.
  */
 
 /** What was done at a time. */

@@ -45,7 +45,11 @@ export interface StoredEdit {
 
 interface EditsFile {
   readonly format: 1
-  /** A hash of the group's first cluster. */
+  /**
+   * Names the group, by a hash of the cluster name of its first invite link. Each later link is
+   * another cluster, so the first name is the one that the removed person and the owner still
+   * share.
+   */
   readonly group: string
   readonly edits: readonly StoredEdit[]
 }

@@ -4,8 +4,9 @@
  * signed list of the group's people (`../formats/invitation-list.ts`).
  *
  * Ada invites Ben by putting an *offer* of the group's link into the register. Ben replaces the
- * offer by his *claim*, but cannot sign a roster. So the next owner who is online lists him. All of
- * this work is idempotent:
+ * offer by his *claim*, but cannot sign a roster. So the next owner who is online lists him in the
+ * roster. An invitation is *open* until it has an *ending*: used, withdrawn or expired. The table
+ * shows what an owner does, and all of it is idempotent:
  *
  * | the entry is | the register has         | what an owner does                                |
  * | ------------ | ------------------------ | ------------------------------------------------- |
@@ -174,6 +175,7 @@ function guestOf({ invitation: { role, name }, guest }: Outcome): ListedPerson |
   return guest === undefined ? undefined : { id: guest, role, name }
 }
 
+/** True for a key that somebody has replaced by locking out a lost device. */
 function isFormerId(id: string, people: readonly ListedPerson[]): boolean {
   return people.some(({ formerIds = [] }) => formerIds.includes(id))
 }
@@ -252,11 +254,12 @@ function withGuest(
   const isDecisionAboutHer = !decided.people.includes(before)
   if (planned === undefined || isDecisionAboutHer) return people
   const role = roleRanks[guest.role] > roleRanks[planned.role] ? guest.role : planned.role
-  // Which of his keys is the guest listed under? Somebody whom the roster lists keeps that id. But
-  // Ben, who was removed and is invited again, gets the key of his claim, and not an older key.
-  // With an older key, his laptop could unseal the new link by itself, and would send its edits
-  // from after the removal. This way the laptop gets the link only through his *keyring*, the
-  // document that his devices share, which also tells it to hold those edits back.
+  // A person can have several keys, each of which is an id, and this chooses the one to list. A
+  // guest whom the roster lists already keeps that id. But Ben, who was removed and is invited
+  // again, gets the key of his claim, and not an older key. With an older key, his laptop could
+  // unseal the new link by itself, and would send its edits from after the removal. This way the
+  // laptop gets the link only through his *keyring*, the document that his devices share, which
+  // also tells it to hold those edits back.
   const id = peopleIn(rosterOf(group)).includes(mainId) ? mainId : guest.id
   const listed = { ...planned, id, role, name: planned.name ?? guest.name }
   return people.map(each => (each === planned ? listed : each))

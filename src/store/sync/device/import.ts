@@ -13,7 +13,7 @@
  *
  * - `'merge'` imports it, and keeps the deletes that the graves remember.
  * - `'restore'` brings those deleted values back too.
- * - `'skip'` takes only its unsent writes.
+ * - `'skip'` takes only the writes that the exporting device had not yet sent.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { transferHintsMax } from '../../../dynamo/core/limits.ts'
@@ -128,8 +128,9 @@ function environmentOf({ clock, protocol, options }: Run, requests: Requests): I
 }
 
 /**
- * Returns true if a tombstone of this age may have been reaped. The margin is the same as for a
- * peer that was away (`absence.ts`).
+ * Returns true if a tombstone of this age may have been reaped, which happens after the grace
+ * period. An eighth of that period is taken off as a margin, as for a peer that was away
+ * (`absence.ts`).
  */
 function isStale({ protocol }: Run, ageMs: number): boolean {
   return ageMs > (protocol.tombstoneGraceMs * 7) / 8
@@ -164,10 +165,12 @@ function checkHead(
 }
 
 /**
- * Leaves out the entries that could bring deleted values back. Unsent writes are always taken, and
- * an old backup gives nothing else. A young backup also gives its replica's copies. Its cached
- * copies may be of any age, so one is taken only if its values were written recently: any delete of
- * them is more recent still, and has not been reaped.
+ * Leaves out the entries that could bring deleted values back. A backup has three kinds of entries:
+ * - The exporting peer's unsent writes are always taken.
+ * - The copies in its replica are taken unless the backup is old.
+ * - Its cached copies may be much older than the backup. One is taken only if the backup is not old
+ *   and the copy's values were written recently. Any delete of those values is more recent still,
+ *   and so has not been reaped.
  */
 function withoutStale(
   dependencies: Run,

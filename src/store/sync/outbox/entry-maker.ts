@@ -9,8 +9,12 @@
  * that means nothing to the key's owners (`provisional.ts`). So the entry for "tea" drops that dot
  * from its context, and lists the request id of "milk" in `follows`.
  *
- * An *echo* is a write's real dot that a change feed has shown before the acknowledgement came. A
- * *backup dot* is one that an export has given to an unsent write (`backup-dots.ts`).
+ * An *echo* is a write's real dot that a change feed has shown before the acknowledgement came. The
+ * acknowledgement is the entry's `receipt`.
+ *
+ * An export of the device's data must give each unsent write a dot, and makes up a *backup dot* for
+ * it (`backup-dots.ts`). The key's owners must learn of that dot. Otherwise a later import would
+ * show the exported value as a sibling of the values that have replaced it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -66,8 +70,8 @@ export class EntryMaker {
     // context is usually enough. In two cases the new entry must still be linked to the earlier
     // one:
     // 1. A feed has shown Ada's "milk" before its acknowledgement, and she changes it to "tea". The
-    //    entry of "milk" knows its dot only as an echo, which is seldom stored. After a reload,
-    //    nothing would tell that "tea" covers that entry, and she would see both values.
+    //    entry of "milk" knows its dot only as an echo, which is usually in memory alone. After a
+    //    reload, nothing would tell that "tea" covers that entry, and she would see both values.
     // 2. The earlier entry was sent before it got a backup dot, so the owners have missed that dot.
     //    The new entry inherits the dot, and brings it to them.
     const seenByRealDot = others.filter(
@@ -87,8 +91,8 @@ export class EntryMaker {
     )
     for (const other of seenEntries) entry.inherit(other)
     // `follows` gets the seen entries that still have no dot, latest first, and then the older
-    // request ids that the writer or those entries have listed. Only the older ids are cut to the
-    // limit.
+    // request ids that the writer or those entries have listed. If the list is longer than
+    // `supersededWritesMax`, only the older ids are cut off.
     const undotted = seenEntries
       .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
       .reverse()
@@ -103,9 +107,10 @@ export class EntryMaker {
   }
 
   /**
-   * Returns a copy of the entry under a fresh request id, for an entry that replaces unsent edits.
-   * If the caller has chosen the id, the owners may know it already, and would drop the write as a
-   * retry. The replaced edits would then be lost with it.
+   * Returns a copy of the entry under a fresh request id. The outbox needs that when an entry
+   * replaces earlier unsent edits, and the app has chosen the entry's id. The owners may know that
+   * id already, and would then drop the write as a retry, together with the edits that it has
+   * replaced. `rebasing.ts` also calls this, to split a write in two.
    */
   withFreshRequestId(entry: OutboxEntry): OutboxEntry {
     const { protocol, random } = this.#dependencies

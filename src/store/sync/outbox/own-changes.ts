@@ -40,8 +40,9 @@ export function ofDataTypes<Result>(read: () => Result): Result | undefined {
 const isFirstWrite = ({ seen }: Write): boolean => seen.context.vector.size === 0
 
 /**
- * Returns the difference between the write and the values that it was made to (`write.base`).
- * Returns `undefined` for a first write, a delete, and a write without a base or a data type.
+ * Returns the difference between the written value and `write.base`, the values that the user has
+ * edited. Returns `undefined` for a first write, a delete, and a write without a base or a data
+ * type.
  */
 export function ownChangeOf(peerId: PeerId, write: Write): OwnChange | undefined {
   return write.base && !isFirstWrite(write) ? changeFrom(write.base, peerId, write) : undefined
@@ -55,7 +56,8 @@ function changeFrom(
   if (value === undefined) return undefined
   return ofDataTypes(() => {
     const written = decodeStore(value)
-    // `decodeStore` caches one value, and the next edit needs the written one.
+    // `decodeStore` caches the last value that it has decoded, and the user's next edit will need
+    // `written` again. So the base values are decoded by `storeOf`, which leaves that cache alone.
     const texts = new Set(base.flatMap(each => (each.value ? [textOf(each.value) ?? ''] : [])))
     const before = texts.size === 0 ? undefined : mergeStores([...texts].map(storeOf))
     return {

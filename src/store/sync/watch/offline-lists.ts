@@ -1,7 +1,7 @@
 /**
  * Manages the *offline lists*: those that the application has named in `keepOffline`, so that all
- * their items are on the device when it has no network. Their names are on the disk, so each start
- * goes on with them. This class runs in the tab that runs the peer.
+ * their items are on the device when it has no network. Their names are stored in one row on the
+ * disk, so they stay offline lists after a restart. This class runs in the tab that runs the peer.
  *
  * Each list has a `FetchedList`, which downloads it into the cache and keeps it current. A list is
  * *ready* once the disk has all of it. If the lists do not fit, some are *given up*: they stay
@@ -30,7 +30,7 @@ export class OfflineLists {
   readonly #lists = new Map<string, FetchedList>()
   readonly #listeners = new Set<(update: OfflineUpdate) => void>()
   readonly #mutex = new Mutex()
-  /** True once `#lists` includes the names that the present storage had on its disk. */
+  /** True once `#lists` includes the names from the stored row. A reopened storage resets it. */
   #hasReadRow = false
   #lastUpdate: OfflineUpdate | undefined
   #cancelReview: (() => void) | undefined
@@ -94,6 +94,8 @@ export class OfflineLists {
     if (wanted.size !== before.length)
       await writeOfflineLists(view.cache.freeingSpace(), [...wanted.values()])
     if (this.#peer.isStopped) return
+    // If the storage was reopened during the awaits above, the peer has a new `view`, and the row
+    // of that storage has yet to be read.
     this.#hasReadRow = view === this.#peer.view
     this.#setLists(wanted)
   }
@@ -115,6 +117,7 @@ export class OfflineLists {
       this.#lists.set(name, fetched)
       fetched.start()
     }
+    // This keeps the cache from evicting the items of these lists. `cache.release` undoes that.
     cache.need({ offlineLists: { has: name => this.#lists.get(name)?.isFollowed === true } })
     this.#review()
   }
