@@ -10,8 +10,8 @@ import { areBlobsRefused } from './blob-probe.ts'
 import { closedError, type Device, type Row } from './device.ts'
 
 /**
- * Blobs have their own object store, because changing a row would otherwise write its blob again.
- * A window that refuses blobs stores an `ArrayBuffer` in their place.
+ * Blobs have their own object store, because changing a row would otherwise write its blob again. A
+ * window whose IndexedDB refuses `Blob` values stores an `ArrayBuffer` in their place.
  */
 interface Schema extends DBSchema {
   rows: { key: string; value: Row }
@@ -105,7 +105,7 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
     })
   }
 
-  /** Deletes those of the files whose rows still pass `isDeleted`. A full disk allows that. */
+  /** Deletes those of the files whose rows still pass `isDeleted`. It works on a full disk too. */
   deleteIf(paths: readonly string[], isDeleted: (row: Row) => boolean): Promise<void> {
     return this.#writing(async (writing, commit) => {
       const rows = writing.objectStore('rows')

@@ -25,8 +25,9 @@ export function releaseStaleBlobs(): void {
 let isDue = false
 
 /**
- * Collects the garbage once for many files, after the screen has let go of them and their requests
- * have ended.
+ * Collects the garbage a second from now, once for all calls until then. The delay gives the page
+ * time to stop showing the deleted files, and their requests time to end, so that their blobs are
+ * garbage by then.
  */
 export function releaseStaleBlobsSoon(): void {
   if (isDue) return

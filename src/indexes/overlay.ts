@@ -15,7 +15,11 @@
 import { RecentMap } from '../dynamo/core/containers/recent-map.ts'
 import { hasSameItems, mustBeReread, type EntryRows } from './entry-rows.ts'
 
-/** The feed may report a write before its call ends, so its latest reports are remembered. */
+/**
+ * A *report* is what the feed has brought of one entry. The feed may report Ada's write before her
+ * call ends and marks the entry. So this many reports are remembered, by which `markStale` sees
+ * that the stored rows have her write already.
+ */
 const reportsMax = 10_000
 
 export class Overlay {

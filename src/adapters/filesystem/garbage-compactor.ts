@@ -4,10 +4,11 @@
  * which a fixed share of the bytes is garbage. The work is then in proportion to what was deleted,
  * whatever the size of the storage.
  *
- * `filesystem-storage.ts` reports each freed row, and some of those keys are kept as *samples*
- * (`garbage-samples.ts`). A *review* runs in the background: it waits for a pause in the deletes,
- * compacts the ranges whose samples show enough garbage, and then the whole storage if earlier runs
- * have left much garbage.
+ * `filesystem-storage.ts` reports each freed row, and one key is kept as a *sample* for every
+ * `stepBytes` freed bytes (`garbage-samples.ts`). So the samples in a key range estimate its
+ * garbage. A *review* runs in the background: it waits for a pause in the deletes, compacts the
+ * ranges whose samples show enough garbage, and then the whole storage if earlier runs have left
+ * much garbage.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { backoffMs } from '../../dynamo/core/backoff.ts'
@@ -138,6 +139,9 @@ export class GarbageCompactor {
     this.check()
   }
 
+  /**
+   * Waits until less than one sample's bytes are freed in `quietMs`, but for `delayMsMax` at most.
+   */
   async #awaitQuiet(): Promise<void> {
     for (let waitedMs = 0; waitedMs < this.#policy.delayMsMax; waitedMs += this.#policy.quietMs) {
       const beforeBytes = this.#unreviewedBytes

@@ -1,15 +1,16 @@
 /**
- * Marks a folder as a dynamesh storage and records the label of its format
- * (`dynamo/core/stored-format.ts`).
+ * Marks a folder as a dynamesh storage and records the *label* of its format, which is a version
+ * number (`dynamo/core/stored-format.ts`).
  *
  * The file `FORMAT` is written first and read before anything else is touched, so a folder of a
  * newer format, or one that holds something else, is left exactly as it was found. A line is added
  * once the database exists. From then on a missing database counts as lost and is not recreated.
  *
- * The engine's file lock keeps other processes out, and only them: POSIX releases a process's lock
- * when it closes any descriptor of the file, which a failed second open does. So within the process
- * a second opener is turned away here, before the engine is touched. Worker threads do not see each
- * other's claims: one storage belongs to one thread.
+ * LevelDB's file lock keeps other processes out, but a second open within this process would break
+ * it. That open fails and closes its descriptor of the lock file, and POSIX then releases the whole
+ * process's lock. So each opener first *claims* the folder in this file, and a second one is turned
+ * away before LevelDB is touched. Worker threads do not see each other's claims: one storage
+ * belongs to one thread.
  */
 import { readFile, readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

@@ -1,10 +1,16 @@
-/** Ed25519 by WebCrypto, which needs no script. Each call rejects in a browser that lacks the curve. */
+/**
+ * Ed25519 by the browser's WebCrypto, so that a page need not load a library for it. Each call
+ * rejects in a browser that lacks the curve. A *seed* is the 32 bytes of a private key.
+ */
 import { concatBytes, fromBase64Url, fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 
 /** What precedes an Ed25519 seed in PKCS #8 (RFC 8410). */
 const pkcs8Prefix = '302e020100300506032b657004220420'
-/** What precedes the key in a peer id, after a zero: an identity multihash of libp2p's `PublicKey`. */
+/**
+ * A peer id is the base58 text of a zero byte, these bytes, and the public key. Together they are
+ * an identity multihash of libp2p's `PublicKey`. Base58 writes the zero byte as a leading `1`.
+ */
 const peerIdPrefix = '2408011220'
 const base58Digits = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 

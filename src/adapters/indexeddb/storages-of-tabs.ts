@@ -12,13 +12,13 @@ import {
 import { numbered } from './tab-storage.ts'
 
 /**
- * The storages of all tabs that ever had one of this name, from the tab with the number `first` on.
- * Those of tabs that are open are refused with `ERR_STORE_LOCKED`, at once unless `lockWaitMs` is
- * given.
+ * Returns the storages of this name that exist in the browser, from the tab number `first` on. They
+ * are not opened yet. Opening one that an open tab uses fails with `ERR_STORE_LOCKED`, at once or
+ * after `lockWaitMs`.
  *
- * Without `lockWaitMs` the storages are *borrowed*: they give up their locks if this tab is frozen.
- * Only a sign-out gives `lockWaitMs`. It must not lose its storages halfway, so it gets ordinary
- * ones.
+ * Without `lockWaitMs` the storages are *borrowed*: they release their locks if the browser freezes
+ * this tab, so that another tab can send their unsent writes. Only a sign-out gives `lockWaitMs`.
+ * It must not lose the locks halfway through its work, so it gets ordinary storages.
  */
 export async function storagesOfTabs(
   name: string,

@@ -283,8 +283,8 @@ export const startCommand: Command = {
 }
 
 /**
- * A peer already running on the folder also holds the ports. Report that peer, not the port
- * conflict.
+ * Throws if a peer runs on this folder already. That peer also holds the ports, so this check comes
+ * first. Otherwise the user would only be told that a port is taken.
  */
 async function refuseIfRunning(data: string): Promise<void> {
   const isRunning = await controlClient(data, { silenceMs: 1000 })

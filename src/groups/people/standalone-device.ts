@@ -39,6 +39,7 @@ export class StandaloneDevice {
 
   constructor(platform: StandalonePlatform) {
     this.#platform = platform
+    // `during` gives a task the running peer of a group. Here that peer also runs on afterwards.
     this.host = { ...platform, during: async (id, use) => use(await this.open(id)) }
     this.person = new DevicePerson(this.host)
   }
@@ -92,8 +93,10 @@ export class StandaloneDevice {
   }
 
   /**
-   * Merges a further storage of the group into `peer`, and deletes it. The edits in a storage from
-   * before the person's removal must not reach the group, so those are set aside instead.
+   * Merges a further storage of the group into `peer`, and deletes it. But if Ben was removed and
+   * is invited again, the unsent edits in his storage from before must not reach the group by
+   * themselves. Such a storage has `setAsideLinks`, and its edits are *set aside*: the device keeps
+   * them apart, and does not send them.
    */
   async #retireStorage(group: KnownGroup, old: LeftStorage, peer: Peer): Promise<void> {
     const platform = this.#platform

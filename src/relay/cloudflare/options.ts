@@ -20,11 +20,9 @@ import { pushSettings, type RelayPushOptions } from '../push/options.ts'
 import { pushContext } from '../push/push-server.ts'
 import { dayMs, type DailyLimits, type RelayContext } from './runtime/context.ts'
 
-/**
- * The limits of a relay on Cloudflare. Each *topic*, under which the peers of one cluster find each
- * other, has a Durable Object of its own there. Nothing counts all topics, so the two limits on
- * their number are left out.
- */
+// The peers of one cluster find each other under a *topic*. On Cloudflare each topic has a Durable
+// Object of its own.
+/** No object sees all topics, so their number has no limit. */
 export type WorkerRelayLimits = Omit<RelayLimits, 'topicsMax' | 'addressTopicsMax'> &
   MailboxLimits &
   DailyLimits

@@ -227,8 +227,10 @@ export class Router {
     const vouchers = new Map(topics.map(({ topic, voucher }) => [topic, voucher]))
     const newcomer = { connection, peer, url, offersWebRtc, vouchers }
     // A phone that has changed its network is back before its old connection has timed out, so the
-    // new connection replaces the old one. That needs the same signed URL, or a dishonest relay
-    // could register here in the peer's name, and throw it out (see `find` in `topics.ts`).
+    // new connection replaces the old one. A peer signs the URL of the relay that it has dialled,
+    // and both connections must have the same one. Otherwise a dishonest relay that Ada also uses
+    // could pass her this relay's challenge, register here with her answer, and throw her out. Her
+    // answer to that relay has that relay's URL.
     const earlier = this.#topics.find(newcomer, peer)
     if (earlier?.url === url) this.#refuse(earlier.connection, 'replaced')
     const limit = this.#topics.exceededBy(newcomer)

@@ -31,7 +31,10 @@ import {
 } from './subscribers.ts'
 import { VapidTokens } from './vapid-tokens.ts'
 
-/** The settings, rate limiters and tokens that all push servers of a process or isolate share. */
+/**
+ * What all push servers of a process, or of a Cloudflare isolate, share: the settings, the rate
+ * limiters, and the signed VAPID tokens by which the relay identifies itself to push services.
+ */
 export interface PushContext extends PushSettings {
   readonly mailboxPushes: TokenBuckets
   readonly addressPushes: TokenBuckets

@@ -6,8 +6,10 @@
  * - A peer that has left holds nothing that its successors lack.
  * - If a departure was acknowledged, another peer has recorded it on disk.
  *
- * Anything that an owner has ever held counts, even if it is gone there now. Ben's server may have
- * got Ada's copy, and passed it on under a newer ring, by this same rule. Exceptions:
+ * An owner counts as having stored a copy even if it has dropped that copy since. Ben's server may
+ * have got Ada's copy, and rightly passed it on after a further change of the ring.
+ *
+ * The rules have these exceptions:
  * - A run may damage the disk of one peer, which may then have lost what it acknowledged.
  * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to
  *   them later.
@@ -105,7 +107,9 @@ export class HandoffChecks {
   }
 
   /**
-   * The last member may leave with its data. Any other must hold nothing that its successors lack.
+   * Checks a peer that has left. `isHeard` is its claim that another member has stored its
+   * departure. The last member may leave with its data. Any other must hold nothing that the new
+   * owners lack.
    */
   #left(peer: PeerId, isHeard: boolean): void {
     if (isHeard && this.#dependencies.damaged() === undefined && !this.#isRemembered(peer))

@@ -15,8 +15,8 @@ import type { Prng } from '../../dynamo/core/prng.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
 /**
- * Pauses are long at the beginning of a run only: each one holds up the clients, and a run should
- * end.
+ * A peer may pause for long only in the first ten minutes of a run, and later for five seconds at
+ * most. Each pause holds up the clients, so a run with many long ones would hardly end.
  */
 const longPausesUntilMs = 600_000
 const pauseLaterMsMax = 5000
@@ -46,7 +46,11 @@ export const crashLoop: FaultAction = scene =>
     return `${times} times`
   })
 
-/** Pauses a peer, including its timers. Short and long pauses are equally likely. */
+/**
+ * Pauses a peer, including its timers. Each order of magnitude of the duration is equally likely.
+ * The monotonic clock of a `'stopped'` peer runs on, and that of a peer that is `'asleep'` stops
+ * too.
+ */
 export const pause: FaultAction = scene =>
   onPeer(scene, peer => {
     const { cluster, random, profile } = scene

@@ -30,7 +30,10 @@ const reapingThinkMs = 4000
 const outlivedGraces = 4
 const outlivingDeletesPerCent = 30
 
-/** Faults much shorter than the grace period, and clock jumps. The guarantee covers no others. */
+/**
+ * The faults of a `reaping` run: those much shorter than the grace period, and clock jumps. Only
+ * under these does the run require that no deleted value reappears.
+ */
 const shorterThanGrace: ReadonlySet<FaultKind> = new Set<FaultKind>([
   ...linkFaultKinds,
   'crash',
@@ -51,8 +54,8 @@ export function drawForgetting(random: Prng): Forgetting {
 }
 
 /**
- * Draws how many in a thousand of the messages are lost by which one owner orders the others to
- * reap a tombstone. At a high rate, one owner reaps long before the next.
+ * One owner orders the others by a message to reap a tombstone. This draws how many in a thousand
+ * of those messages are lost. At a high rate, one owner reaps long before the next.
  */
 export function drawOrderLoss(random: Prng, forgetting: Forgetting): number {
   return forgetting === 'never' || random.below(2) === 0 ? 0 : random.below(700)
@@ -94,8 +97,9 @@ export function forgettingWorkload(
 }
 
 /**
- * Mean pause between two faults, usually `drawnMs`: where peers are away for long, a new absence
- * begins about once per grace period.
+ * Returns the mean pause between two faults, which is usually `drawnMs`. An `outliving` run pauses
+ * longer, so that each of its `kinds` of faults, and so a long absence too, comes at most about
+ * once in a grace period.
  */
 export function faultPause(
   drawnMs: number,

@@ -7,7 +7,8 @@
  * The lease is held by writing the next segment, and the *tip* is the last segment that the bucket
  * has. A segment's `mark` says how it follows the earlier ones (`format.ts`): `resumed` after a
  * start, `late` if the server has run without the bucket, and `replaced` if restored data begin
- * there. `problems` has the current failure of each part, such as `'segments'` or `'lease'`.
+ * there. `problems` has the current failures by their kind. `'segments'` means an *outage*: the
+ * bucket takes no segments. `'lease'` means that the backup has ended for good.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamWaitMs } from '../../dynamo/core/limits.ts'
@@ -100,16 +101,17 @@ export class BackupStream {
   }
 
   /**
-   * Acquires the lease, and gives the snapshot a few seconds. If the bucket is away, that goes on in the
-   * background. Throws if the bucket is that of another server, secret or cluster.
+   * Acquires the lease, and waits a few seconds for the first snapshot. If the bucket is away, the
+   * server starts all the same, and the lease is acquired in the background. Throws if the bucket
+   * is that of another server, secret or cluster.
    */
   async start(): Promise<void> {
     const { clock, sealed } = this.#options
     const { bucket } = sealed
-    // Usually a server starts even if the bucket is away, and acquires the lease later. A folder
-    // that has just been restored to the bucket's latest state, whose `origin` is then an object,
-    // must not. Two machines may have restored the same state, and only the lease decides which of
-    // them may serve it.
+    // Usually a server starts even if the bucket is away, and acquires the lease later. But it must
+    // have the lease first if its folder has just been restored from the bucket's latest state. Two
+    // machines may have restored the same state, and only the lease decides which of them may serve
+    // it. The local checkpoint row of such a folder has an object as its `origin`.
     const isRestored = typeof (await readCheckpoint(this.#run.storage)).origin === 'object'
     const waitFor = <Result>(what: string, work: Promise<Result>): Promise<Result> =>
       withProgress(this.#options, () => `The start waits for ${bucket.location} to ${what}.`, work)
@@ -158,7 +160,8 @@ export class BackupStream {
 
   /** Resolves when the bucket has all commits so far, or counts as unreachable. */
   async backedUp(priority: BackupPriority = 'foreground'): Promise<void> {
-    // A `delayMs` of minutes must not delay each hook by minutes.
+    // A caller in the background lets its rows wait for further ones, to share a segment. It waits
+    // for the default delay, and not for the configured `delayMs`, which may be minutes.
     const lingerMs = priority === 'background' ? streamTimesDefault.delayMs : 0
     const sent = this.problems.has('segments') ? undefined : this.#sender?.flush(lingerMs)
     if (sent !== undefined) await this.#awaitOrReportOutage(sent, lingerMs)
@@ -303,8 +306,8 @@ export class BackupStream {
   /**
    * Returns the local *checkpoint*, the row that says how this server's storage relates to the
    * bucket (`checkpoint.ts`). A server that was restored from a backup file knows nothing of the
-   * logs (*streams*) in the bucket. So its first start notes where they end, and it may replace
-   * them only up to there.
+   * logs (*streams*) in the bucket. So its first start notes where those logs end, in `replaces`.
+   * The restored data may replace them only up to there, and not what another server appends later.
    */
   async #checkpointForLease(): Promise<Checkpoint> {
     const { storage } = this.#run
@@ -317,8 +320,9 @@ export class BackupStream {
   }
 
   /**
-   * Returns true if the lease was refused only because this new server has not yet met those that
-   * it joins.
+   * True if the lease may have been refused only because this new server has not yet met the
+   * servers of its option `join`. Until then it takes the lease's holder for a stranger, so it
+   * tries again later.
    */
   #mayYetJoin(error: unknown): boolean {
     const isAlone = this.#peer.members().every(({ self, durable }) => self || !durable)
@@ -362,7 +366,8 @@ export class BackupStream {
           if (!signal.aborted) maintenance.sent(...segment)
           this.#endOutage(sender, maintenance)
         },
-        // A disk that hangs must not keep its last commits from the bucket.
+        // The sender waits for this write to the disk before each upload. The wait is bounded, so
+        // that the last commits reach the bucket even if the disk hangs.
         checkpoint: async segment =>
           signal.aborted || atMost(clock, times.delayMs, maintenance.checkpoint(segment)),
         failed: error => this.#reportOutage(error),

@@ -3,9 +3,9 @@
  * half-finished handshakes, hellos that never come. The names of the limits call them strangers.
  *
  * Each takes a *slot*, and slots are limited in total and per address. At a limit, the oldest
- * connection of the busiest address is closed. An honest newcomer needs only a moment, so hoarding
- * slots locks nobody out. Each connection may send only a little, because libp2p buffers unread
- * data.
+ * connection of the busiest address is closed. An honest newcomer is admitted within a moment,
+ * before hers is the oldest, so an attacker who hoards slots does not lock her out. Each connection
+ * may send only a little, because libp2p buffers unread data.
  *
  * A connection is first *queued* for a handshake permit (`handshake-limiter.ts`), then
  * *handshaking*, then *secured* while it says hello. Its slot is freed when its peer is admitted,
@@ -132,8 +132,8 @@ export class PendingConnections {
   }
 
   /**
-   * Frees the slot of an admitted peer. The rate limit gets the permit of its handshake back, so
-   * clients that reconnect together after a restart are not rate-limited.
+   * Frees the slot of an admitted peer. Its handshake no longer counts against the rate limit of
+   * handshakes, so clients that reconnect together after a restart are not rate-limited.
    */
   admitted(address: string, port: number, peer?: string): void {
     const slots = this.#slotsAt(address, port)

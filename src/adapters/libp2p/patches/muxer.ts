@@ -51,8 +51,8 @@ export function patchedYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactor
 }
 
 /**
- * Throws `ERR_CONFIG` if this yamux cannot be given the frame limit. Otherwise that would show only
- * when connections fail.
+ * Throws `ERR_CONFIG` if the installed version of yamux lacks the private method that
+ * `withFrameLimit` patches. Without this check, that would show only when connections fail.
  */
 export function checkYamux({ logger }: { readonly logger: ComponentLogger }): object {
   const unconnected = {

@@ -38,12 +38,14 @@ export function patchedWebSockets(
       const origin = multiaddrToUri(address)
       const path = paths.get(origin)
       const peer = address.getComponents().find(({ name }) => name === 'p2p')?.value
-      // A balancer picks any server, which passes the socket on to the one that is named.
+      // Behind a load balancer, the socket may reach any server of the cluster. `?to=` names the
+      // wanted peer, so that this server can tunnel the socket to it.
       const query = peer === undefined ? '' : `?to=${peer}`
       const atRoot = (): Promise<WebSocket> => openSocket(origin, options?.signal, early)
       if (path === undefined) return atRoot()
-      // If no socket opens at the path, the root is tried. A proxy may serve `dynamesh.json`, from
-      // whose URL the path was taken, below a path, and WebSockets at its root.
+      // If no socket opens at the path, the root is tried. The path comes from the URL of
+      // `dynamesh.json`, the file that lists a server's addresses. A proxy may serve that file
+      // below a path, and still take WebSockets only at its root.
       const fallback = path === '/' ? undefined : atRoot
       return openSocket(origin + path + query, options?.signal).catch(fallback)
     }

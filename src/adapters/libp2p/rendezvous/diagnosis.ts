@@ -12,7 +12,11 @@ const timeoutMs = 5000
 const upgradeAdvice =
   "A proxy must pass on Upgrade and Connection over HTTP/1.1, and a page's CSP must allow the WebSocket."
 
-/** Never rejects. `relay` ends with a slash. */
+/**
+ * Resolves to an *obstacle*, which is a reason code with a message for the user, and never rejects.
+ * `relay` is the relay's URL, and ends with a slash. `diagnoseDial` asks the platform whether it
+ * knows why the dial has failed. Its message is preferred to the general ones here.
+ */
 export async function diagnose(
   relay: string,
   clock: Clock,

@@ -87,7 +87,8 @@ async function addAll(saving: Saving, scratch: string, add: AddFile): Promise<Ap
   const takenAt = new Date().toISOString()
   await add(appNames.label, join(folder, appNames.label))
   const copies = await addStore(saving, join(scratch, 'store'), add)
-  // A link to a disk that is not mounted fails here. It would look like an app without uploads.
+  // The folder of uploads may be a symbolic link to a disk that is not mounted. `stat` then throws.
+  // Without this check, the backup would succeed as if the app had no uploads.
   const uploads = join(folder, appNames.uploads)
   if ((await unlessMissing(lstat(uploads))) !== undefined) await stat(uploads)
   let files = 0
@@ -111,8 +112,8 @@ async function addAll(saving: Saving, scratch: string, add: AddFile): Promise<Ap
 
 /**
  * True for an earlier archive of an app, which is left out, or each backup would contain all
- * earlier ones. It begins with the magic number of gzip, and is not compressed, so the name of its
- * first file can be read.
+ * earlier ones. Such an archive begins with the magic number of gzip. It is not compressed, so the
+ * name of its first file, the label, is in its first bytes as plain text.
  */
 async function isBackup(file: string): Promise<boolean> {
   await using handle = await unlessMissing(open(file))

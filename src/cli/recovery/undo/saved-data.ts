@@ -35,6 +35,7 @@ import { newestRowOf, teamRowOf } from '../../data/entries/team-rows.ts'
 /** An undo shows all its changes before it makes one, so it holds them in memory. */
 const memoryBytesMax = Math.min(1024 * 1024 * 1024, getHeapStatistics().heap_size_limit / 2)
 const bytesPerKey = 4096
+/** The most teams that are remembered in `teamsOfThatName`. */
 const namesakesMax = 20
 
 export interface Wanted {
@@ -120,6 +121,7 @@ export class SavedData {
     try {
       for await (const { header, body } of entriesOf(file, this.#terminal)) {
         isOfAnApp ||= header.name === appNames.label
+        // `appNames.restored` is the file with the backup of the store's data.
         if (header.name === appNames.restored) await this.#readStore(body)
         else await body.pipeTo(new WritableStream())
         if (header.name.startsWith(`${appNames.uploads}/`))
@@ -162,8 +164,9 @@ export class SavedData {
   }
 
   /**
-   * True for a row of the wanted team's list of members. It also notes the teams whose name, and
-   * not whose id, is the wanted one.
+   * True for a row of the wanted team's list of members. The operator may have typed a team's name
+   * in place of its id. So this also looks at each team's row `aboutId`, which has the team's name,
+   * and fills `teamsOfThatName`.
    */
   #isOfMembers(key: Uint8Array, record: StoredRecord): boolean {
     const { team } = this.#wanted

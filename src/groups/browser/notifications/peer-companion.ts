@@ -17,7 +17,9 @@ import { RepeatedTask } from './repeated-task.ts'
 import type { Subscriptions } from './subscriptions.ts'
 
 export interface CompanionDependencies {
+  /** For each group, a stored row with the waiting notice, and whether the user wants notices. */
   readonly entries: Entries
+  /** Stores and sends each group's waiting notice. It is not the peer's outbox of writes. */
   readonly outbox: NoticeOutbox
   readonly subscriptions: Subscriptions
   readonly warn: (error: unknown) => void
@@ -36,9 +38,10 @@ export class PeerCompanion {
   readonly #sending: RepeatedTask
   readonly #renewing: RepeatedTask
   /**
-   * The relays whose mailboxes work. With the option `people`, a mailbox works only after a check
-   * for a newer link. So once Ada has removed Ben, no notice goes to the old link, which he can
-   * read.
+   * The relays whose mailboxes work, which are the only ones that get a notice. With the option
+   * `people`, a mailbox counts as working only after the peer has checked that the group has no
+   * newer link. So once Ada has removed Ben, no notice is sent under the old link, where he could
+   * read it.
    */
   #relays: readonly string[] = []
   /** The value of `#relays` at the last renewal, sorted and joined into one text. */

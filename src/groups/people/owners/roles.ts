@@ -19,11 +19,13 @@ import { isRole, roleRanks } from '../formats/roster.ts'
 export function removing(person: string): Decide {
   return (plan, { group, directory }) => {
     const self = ownIdIn(group)
-    // Cy's main id may have changed since the caller read the list, if she has linked a device. So
-    // it is looked up again. In format 1, nobody signs the claim that two keys are one person, so
-    // Cy can claim that her main id is that of Ada, the owner. `removed` is then Ada's id, and the
-    // filter below must keep it. Cy still goes: the plan lists only main ids, so by her own claim
-    // she has no entry in it.
+    // Say that Ada, the owner, removes Cy. Cy's main id may have changed since Ada read the list,
+    // if Cy has linked a device. So it is looked up again.
+    //
+    // In format 1, nobody signs the claim that two keys are one person. So Cy can claim that her
+    // main id is Ada's, and `removed` is then Ada's own id. That is why the filter below always
+    // keeps `self`. Cy is removed all the same: the plan lists only main ids, so her false claim
+    // has left her without an entry in it.
     const removed = directory.mainIdOf(person)
     if (plan.format === 1 && person === self)
       throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')
@@ -67,8 +69,9 @@ export function settingRole(person: string, role: Role): Decide {
 }
 
 /**
- * Finds the person's name, which the roster must carry if she becomes a viewer. It reads the
- * entries of all links, since she may not have visited under the current one.
+ * Finds the person's name, which the roster must carry if she becomes a viewer. Each device writes
+ * its person's name into the group's data, once under each invite link. She may not have visited
+ * under the current link, so the entries of all links are read.
  */
 async function nameOf(id: string, { host, group }: ChangeContext): Promise<string | undefined> {
   const entries = await host.during(group.id, allEntries)

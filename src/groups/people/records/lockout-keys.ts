@@ -61,7 +61,8 @@ export function withNewKey(group: KnownGroup, random: Randomness): KnownGroup {
 /**
  * Returns the keys of Ada's laptop when it joins the keyring that her tablet has made in a lockout.
  * The laptop takes that keyring's keys, `shared`. Any further key in `own` may be known to the
- * thief, so it becomes a stray, and a lockout waits for it.
+ * thief, so it becomes a stray. If no lockout is waiting, a new one begins, so that an owner
+ * replaces that key too.
  */
 export function adoptedKeys(own: KeyState, shared: KeyState, random: Randomness): KeyState {
   const { keys, lockout, retired } = shared
@@ -77,8 +78,8 @@ export function adoptedKeys(own: KeyState, shared: KeyState, random: Randomness)
 
 /**
  * Retires the old keys if `roster`, the owner's signed list of the people who get the group's new
- * link, has granted the lockout. It shows that by naming an old id among the `formerIds` of the new
- * one.
+ * link, has granted the lockout. The roster has granted it if it lists a new key's id, with an old
+ * key's id among that entry's `formerIds`.
  *
  * It is not enough that the roster lists the new id. The thief can get any id listed as a further
  * member. Ada's device would then end the lockout, while K1 is still listed and gets each new link.
@@ -122,6 +123,8 @@ export function isLockable(group: KnownGroup): boolean {
  */
 export function awaitedKey(group: KnownGroup): KeyPair | undefined {
   const { lockout, link } = membershipOf(group)
+  // `isAwaited` marks a guest who only seems removed. She has claimed her invitation just as the
+  // link changed, and an owner's next visit will list her.
   const isOut = link.isRemoved === true && link.isAwaited !== true
   if (lockout === undefined || isOut || !isLockable(group)) return undefined
   return lockout.newKeys.toSorted((a, b) => (a.id < b.id ? -1 : 1))[0]

@@ -1,7 +1,7 @@
 /**
  * Lets an open page check a group's *roster* (the owner's announcement of a new link), and wait for
- * its change, without an HTTP request. A page must check about twice a minute (`roster-gate.ts`,
- * which has one instance for each relay), and an idle page should not load the relay with that.
+ * its change, without an HTTP request. A page must check about twice a minute (`roster-gate.ts`),
+ * and an idle page should not load the relay with that. There is one `RosterSocket` for each relay.
  *
  * The rosters lie in a mailbox, which is a log of *segments*. `list` gives the names of those
  * segments, and `wait` resolves when they change. This class keeps a WebSocket to that mailbox, on

@@ -34,9 +34,9 @@ export class FetchTransfer extends Transfer {
   }
 
   /**
-   * Always refuses. This runs in a mailbox's Durable Object, and long polls are held by the Worker
-   * in front of it (`long-poll.ts`). The Worker forwards one only after the object has refused its
-   * socket.
+   * Always refuses. This runs in a mailbox's Durable Object. A long poll is held by the Worker in
+   * front of that object, which waits for news on a WebSocket to the object (`long-poll.ts`). The
+   * Worker forwards the long poll itself only if the object has refused that WebSocket.
    */
   longPoll(): Promise<void> {
     return Promise.reject(httpRefusal('busy', 'The relay cannot wait for news now. Try later.'))

@@ -82,7 +82,8 @@ export class MailboxRoutes {
       caller.address,
       costBytes.request + (isWrite ? costBytes.signature : 0)
     )
-    // `FairShares` tells transfers apart by identity, so each call gets an object of its own.
+    // `meter.shares` divides the relay's memory among the IP addresses. It tells transfers apart by
+    // their identity, so each call on the socket gets an object of its own.
     const transfer = { ...caller }
     this.meter.shares.enter(transfer)
     try {
@@ -100,9 +101,10 @@ export class MailboxRoutes {
    * Counts a socket or a long poll, and returns the function that stops counting it. Throws a
    * refusal at the limit.
    *
-   * Listeners are counted apart from requests: a school class that watches a group from one address
-   * must not use up the requests of its teacher. Sockets and long polls are counted apart too, so
-   * that members' sockets leave read-only viewers their long polls.
+   * Both are *listeners*, which only wait for news. They are counted apart from requests: a school
+   * class that watches a group from one address must not use up the requests of its teacher.
+   * Sockets and long polls are counted apart too, so that members' sockets leave read-only viewers
+   * their long polls.
    */
   addListener(kind: 'socket' | 'long poll', address: string): () => void {
     const { addressRequestsMax, listenersMax } = this.#dependencies.gate
@@ -132,6 +134,7 @@ export class MailboxRoutes {
     if (method !== 'GET') throw malformed()
     await transfer.unlessAborted(() => this.#admit(transfer, id, 'read'))
     if (isLongPoll) return this.#wait(transfer, mailbox, knownDigest)
+    // A member who is sending a large segment asks here how many of its bytes have arrived.
     if (name === 'progress')
       return jsonAnswer(statuses.found, {
         receivedBytes: this.#uploads.receivedBytes(id, transfer)
@@ -165,6 +168,7 @@ export class MailboxRoutes {
 
   async #wait(transfer: Transfer, mailbox: MailboxPort, knownDigest: string): Promise<Answer> {
     this.requests.add('wait', 1)
+    // While it waits, a long poll counts as a listener, and no longer as a request.
     this.meter.shares.leave(transfer)
     const removeListener = this.addListener('long poll', transfer.address)
     await transfer.longPoll(signal => mailbox.wait(knownDigest, signal)).finally(removeListener)

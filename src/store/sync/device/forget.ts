@@ -2,11 +2,11 @@
  * `peer.forget()`: wipes a device's data at a sign-out, and refuses if that would lose unsent work.
  * That work may also be in a *part*, which is a component with work outside the outbox, such as the
  * queue of file uploads. Where each tab runs a peer of its own, closed tabs leave their storages
- * behind. Those peers are wiped together with this one (`own`). The steps resemble a two-phase
- * commit:
+ * behind. A peer is started on each of those where that is possible, and they are wiped together
+ * with the peer of this tab, which is called `own`. The steps resemble a two-phase commit:
  *
- * 1. Wait until the outboxes and the parts have delivered their work, and the servers have a
- *    backup of it.
+ * 1. Wait until the outboxes and the parts have delivered their work, and the servers have a backup
+ *    of it.
  * 2. Let each connected peer leave the ring, which hands off its copies.
  * 3. End all runs, so that no write can follow, and count the unsent work. This count decides,
  *    because the steps before may time out, and a device may be offline.
@@ -59,7 +59,7 @@ export interface LeftBehind {
   readonly peers: readonly Forgetting[]
   /** The open storages on which no peer starts. */
   readonly storages: readonly Storage[]
-  /** The storages without a peer that may have unsent writes. Each counts as one key. */
+  /** How many storages have no peer, and may have unsent writes. Each counts as one unsent key. */
   readonly inDoubt: number
 }
 
@@ -101,7 +101,10 @@ export async function forgetDevice(
   // If the sign-out is going to be refused anyway, no peer leaves the ring.
   const isBlocked = !isForced && hasWorkBesideReplicas(own, left, parts)
   if (isCheckOnly) {
-    // A connected member hands the copies of its replica over when it leaves.
+    // With `checkOnly`, the call only foretells the result, and nobody leaves the ring. Copies that
+    // are only in this replica would count as unsent now, although a connected member hands them
+    // over when it really leaves. So the count is skipped if that is all that remains, and `force`
+    // is off.
     if (isBlocked || isForced || !isOnline(own)) countAndRefuseLoss()
     return { givenUp }
   }
@@ -129,7 +132,8 @@ export async function forgetDevice(
   if (!isLeaving) countAndRefuseLoss()
   // Steps 3 and 4: end the runs, count once more, and delete.
   await endAll(peers, async () => {
-    // The end has waited for the calls under way, such as the `send` of an action.
+    // Ending the runs has waited for the calls under way. Those may have given a part new work, as
+    // the `send` of an action does, so the parts are counted again.
     await parts.count()
     countAndRefuseLoss()
     await parts.erase(isForced)

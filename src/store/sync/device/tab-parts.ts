@@ -10,9 +10,13 @@ import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../../api/parts.ts'
 
 /**
- * What the running peer asks a tab. A sign-out asks the first four, and `'verify'` has each part
- * check that the server still has its recent work. The outbox asks `sent` for a write that must
- * wait for a part, as for a photo's upload. It is answered when that work has been sent.
+ * What the tab that runs the peer asks a tab with parts. A sign-out asks the four texts:
+ * - `'verify'`: each part checks that the server still has its recent work.
+ * - `'count'`: nothing is done but to answer with the counts.
+ * - `'erase'` and `'erase by force'`: each part deletes its data.
+ *
+ * The outbox asks `sent` for a write that must wait for a part, as for a photo's upload. The tab
+ * answers when that work has been sent.
  */
 export type PartsQuestion =
   | 'verify'
@@ -75,8 +79,8 @@ export class TabParts {
    *
    * - With a `milestone`, the write waits for one named event, such as the founding of a team. The
    *   part itself says when that has happened.
-   * - With `isPerTab`, each tab has its own work of that kind, and answers for itself. Only this
-   *   tab's busy parts count, and their failures are ignored.
+   * - With `isPerTab`, each tab has its own work of that kind, and answers for itself. Only the
+   *   busy parts without a `name` count, whose work no other tab has. Their failures are ignored.
    * - Otherwise this tab answers for all tabs. After a reload an app may open its files late, so
    *   this first waits for a part of that kind.
    */

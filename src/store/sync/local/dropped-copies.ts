@@ -29,11 +29,11 @@ export class DroppedCopies {
   }
 
   /**
-   * Resolves when the disk has the cached copy, or when the key's list is no longer marked as
-   * complete there. It also resolves if that commit fails. The `cause` says why the replica drops
-   * its copy. A `'deleted'` key needs no cached copy. A `'maybe-deleted'` one must not be cached,
-   * since that could show a deleted value. A `'spare'` copy is one that this peer need not store
-   * any more.
+   * Resolves when the disk has the cached copy, or, if the copy is not cached, when the disk no
+   * longer marks the key's list as complete. It also resolves if that commit fails. The `cause`
+   * says why the replica drops its copy. A `'deleted'` key needs no cached copy. A
+   * `'maybe-deleted'` one must not be cached, since that could show a deleted value. A `'spare'`
+   * copy is one that this peer need not store any more.
    *
    * Whenever a value is dropped without being cached, its list stops counting as complete
    * (`invalidateListOf`). Otherwise an offline user would see a list with a hole as whole.
@@ -55,8 +55,9 @@ export class DroppedCopies {
   }
 
   /**
-   * Returns true if this peer has written the record. A write also counts if a colleague has edited
-   * it since, while the record remembers it.
+   * Returns true if this peer has written the record. If Ada has written it on this peer and Ben
+   * has edited it since, it still counts as hers, for as long as the record lists her write as
+   * superseded.
    */
   #hasOwnWrite({ siblings }: StoredRecord): boolean {
     return siblings

@@ -74,7 +74,8 @@ export class GroupHolders implements Holders {
   /**
    * Counts the keys that might be lost with this storage. Any other member may have deleted its
    * data since it was last seen. So the copies are safe only once this peer has left, and has
-   * handed them to members who stay.
+   * handed them to its *heirs*, the members who stay. After that, only the copies with a hint are
+   * at risk. The writes that this peer is still coordinating always count.
    */
   keysAtRisk(): number {
     const { departure, index, hints, coordinator } = this.#peer

@@ -15,8 +15,9 @@ export interface OwnWrites {
 
 export interface Overlay extends OwnWrites {
   /**
-   * Is set while the watches are told of a large batch, step by step. They make no patch until it
-   * resolves, so that a live value changes once.
+   * Is set while the watches (live queries) are told of a large batch of writes, a few at a time. A
+   * watch sends its subscribers no update until this resolves, so that they see the whole batch in
+   * one change.
    */
   readonly showing?: Promise<unknown> | undefined
   /**

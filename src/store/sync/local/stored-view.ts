@@ -57,8 +57,8 @@ export interface StoredLayers {
   readonly firstScan?: Pick<FirstScan, 'rowsOf'>
   readonly clock: Clock
   /**
-   * How far this device's clock is ahead of the servers'. A value is overdue only when its time has
-   * come by both.
+   * How far this device's clock is ahead of the servers'. A value is overdue only when it has
+   * expired by the device's clock and by the servers'.
    */
   readonly leadMs: () => number
   readonly own: OwnWrites
@@ -129,7 +129,8 @@ export class StoredView {
 
   /**
    * Gives `visit` the confirmed state of a range in its order, deletes included, until it returns
-   * false. Keys with own writes, and `others`, come even if they have none.
+   * false. The keys with own writes, and the keys in `others`, are visited even if they have no
+   * confirmed state, and then get an empty record.
    */
   async walk(
     range: Omit<CheckedRange, 'limit'>,
@@ -254,8 +255,8 @@ export class StoredView {
     try {
       return decodeRow(row).record
     } catch {
-      // The replica reads the row again when it hears of this, and reports an error that is not due
-      // to the bytes.
+      // The error is not thrown here. The replica reads a reported row again, and reports the error
+      // itself if its cause is not damaged bytes.
       this.#layers.damaged(rowKey(key))
       return undefined
     }
@@ -278,8 +279,9 @@ export class StoredView {
 }
 
 /**
- * Merges the replica's copy with the cached one. A cached absence wins if it shows that the
- * replica's copy has been deleted.
+ * Merges the replica's copy with the cached one. The cache may say that the owners had no such key,
+ * well after the replica's copy was written. The key was then deleted, and the replica has yet to
+ * hear of it, so its copy is ignored.
  */
 function confirmedOf(
   key: Uint8Array,

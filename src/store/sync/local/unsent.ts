@@ -46,8 +46,10 @@ export function whereCopiesAre(
 }
 
 /**
- * True while a device that is *settling*, and so waits to become an owner, may hold writes from
- * before it met the cluster. No hints show that the servers still lack those.
+ * True if the device may hold writes from before it met the cluster, for which no hint shows that
+ * the servers lack them. That is so while it is *settling*, which means that it waits to become an
+ * owner, and is still transferring its partitions (`owed`). Each owner that confirms a partition
+ * adds a Merkle hash, so a partition without `hashes` has reached no owner yet.
  */
 function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   return (

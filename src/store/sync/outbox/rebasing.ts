@@ -53,7 +53,8 @@ import { ofDataTypes } from './own-changes.ts'
 import { withoutProvisional } from './provisional.ts'
 
 /**
- * The most rebases of one write. It takes two, unless the owners' value keeps changing under it.
+ * The most rebases of one write. Two are usually enough, one with its restated fields and one
+ * without. More are needed only if the owners' value keeps changing meanwhile.
  */
 const rebasesMax = 8
 
@@ -251,8 +252,10 @@ function mayPassUnchanged(
 }
 
 /**
- * False if the owners lack the item that the write has edited. They have none, or a deleted one. Or
- * they have an earlier item under that id, whose delete is lost: a rebase would bring it back.
+ * False if the owners lack the item that the write has edited. They may have no item under that id,
+ * which is fine only if the write creates it, or a deleted one. Or they have an earlier item: Ada
+ * has deleted a job, created a new one under the same id and edited it, and a restore has lost her
+ * delete. A rebase would put her edit onto the deleted job, and bring that job back.
  */
 function isSameItem(
   { change, seen }: OutboxEntry,
@@ -298,10 +301,15 @@ function storeIn(record: WholeRecord): DotStore | undefined {
  * again.
  */
 function seenByRebasedWrite(record: WholeRecord, { seenToSend }: OutboxEntry): Seen {
+  // A write supersedes a sibling by covering its dot, or by naming its request id. `named` adds the
+  // siblings that were sent again after a restore, and which this write has seen under their former
+  // dots.
   const named = [...seenToSend.writes, ...resentSiblingsIn(record, seenToSend.context)]
   const siblings = supersededBy(record.siblings, seenToSend.context, named)
   const unseen = record.siblings.filter(each => !siblings.includes(each)).map(({ dot }) => dot)
   const { context, writes } = seenOf({ context: withoutDots(record.context, unseen), siblings })
+  // A *beginning* is no write, but a marker in this list that says when the item was created. It
+  // goes first, so that cutting the list to its limit keeps it.
   const names = beginningFirst([...seenToSend.writes.filter(isBeginning), ...writes])
   return withoutProvisional({ context, writes: names.slice(0, seenWritesMax) })
 }

@@ -1,9 +1,9 @@
 /**
  * Reads a key from its owners, or from this peer's local copy while they are unreachable.
  *
- * Only the owners can report a key as absent, now or in a cached answer. Otherwise the key is
- * unknown, which is an error and never an empty result: an application must not show an empty list
- * because the network is slow.
+ * A key counts as absent only if its owners have said so, now or in a cached answer. If this peer
+ * has no copy and no such answer, the key is *unknown*, which is an error and never an empty
+ * result: an application must not show an empty list because the network is slow.
  *
  * The *local view* is all that this peer has of a key: its replica, its cache and its own unsent
  * writes (`../local/local-view.ts`). A result from there has `from: 'kept'`.
@@ -130,10 +130,11 @@ export class Reads {
    * good. The new owners have never received the key, and her cache has its last copy. So that copy
    * also goes to the new owners, as in a read repair.
    *
-   * The cached copy can take the place of `hinted`, because `find` merges the cache with this
-   * peer's replica, where hinted writes are stored. A hinted write can still be missing from this
-   * one result, if it was handed off during the read, or if `find` answers from a watch that lacks
-   * it. The write is not lost: the replica keeps it until an owner has it.
+   * Returning the cached copy alone does not leave out the hinted writes, because `#view.find`
+   * merges the cache with this peer's replica, where hinted writes are stored. A hinted write can
+   * still be missing from this one result, if it was handed off during the read, or if `find`
+   * answers from a watch that lacks it. The write is not lost: the replica keeps it until an owner
+   * has it.
    */
   async lastCopy(
     key: Uint8Array,
@@ -142,7 +143,9 @@ export class Reads {
   ): Promise<WholeRecord | undefined> {
     const cached = (await this.#view.find(key))?.confirmed
     if (cached === undefined || hasAll(answer, cached)) return hinted
-    // A cached delete matters only if another member has restored the value that it had deleted.
+    // The cached copy may be a delete. If the owners have no value either, there is nothing to hand
+    // over. The delete matters only if another member has meanwhile given them its own last copy,
+    // with the deleted value.
     if (!hasValue(cached) && !hasValue(answer)) return hinted
     return this.#restore?.(key, cached) ?? cached
   }
@@ -248,8 +251,8 @@ export class Reads {
   }
 
   /**
-   * The local view, with what too few owners have answered in `outcome`; `undefined` if the key is
-   * unknown.
+   * Answers from the local view. `outcome` is a read that has missed its quorum, and what its few
+   * replies have brought is merged in. Resolves to `undefined` if the key is unknown.
    */
   async #fromLocalView(key: Uint8Array, outcome: GetOutcome): Promise<Reading | undefined> {
     await this.#view.applyPartialAnswer(key, outcome.record)

@@ -168,6 +168,8 @@ export class Requests {
     found?: PutOrigin['found']
   ): Promise<DeleteResult> {
     return this.#runAdmittedEdit(key, request, false, () => {
+      // `seen` is what the delete supersedes. In a server-rendered page, that is the writes which
+      // the page has shown, and which this device may not have yet.
       const seen = seenRendered(request.rendered) ?? openContext(this.#run.seal, key, context)
       const remove = (lock?: KeyLock): Promise<DeleteResult> =>
         this.#writes.delete(key, seen, context === undefined, request, {
@@ -204,10 +206,12 @@ export class Requests {
       }
       return runOnce({ ...lock, release })
     }
-    // An update that hurries the edit before it makes that edit do without the owners' answer. That
-    // is worth it only if the update is on the screen and not on the disk. With the `waitPolicy`
-    // `'always'`, the user sees nothing of the update yet. With `'drafted'`, a draft of it is on
-    // the disk. So those two just queue for the lock.
+    // This decides whether the update hurries the edit that holds the lock. Hurrying has a price,
+    // since that edit then goes on without the owners' answer. It is worth that only if the user
+    // sees the update on her screen, and the disk does not have it yet. So two values of
+    // `waitPolicy`, which says when an edit waits for the owners' value, just queue for the lock.
+    // With `'always'`, the user sees nothing of the update yet. With `'drafted'`, a draft of it is
+    // on the disk.
     const withLock = (): Promise<PutResult> => {
       if (call.waitPolicy === 'always') return this.#locks.run(key, waitOf(request), update)
       if (call.waitPolicy !== 'drafted') return this.#withLock(key, request, update)
@@ -261,9 +265,9 @@ export class Requests {
 
   /**
    * Call when a caller's page is about to end. The pending edits of the key wait no longer for the
-   * owners. `made` is the write that the tab's `calls` have computed from the local view (an
-   * *offer*, see `update.ts`). It is stored at once, because the page may not live to be asked for
-   * it.
+   * owners. Usually this peer reads the key, and then asks the calling tab for the new value. The
+   * page may not live to be asked, so the tab passes `made`, the write that its `calls` have
+   * computed from the local view. That write is stored at once.
    */
   hurry(key: Uint8Array, made?: PlannedWrite, calls: readonly TabCall[] = []): Promise<void> {
     if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false), calls)
@@ -367,8 +371,9 @@ export class Requests {
   #admit(request: CheckedRequestOptions, wouldWait = false): void {
     this.#mustRun()
     this.#warnOfQuorumGap(request)
-    // At the limit, a call may push out an update that waits for a busy key, unless it would only
-    // wait there itself. So one busy key cannot keep the calls of other keys out.
+    // The number of calls under way is limited. At that limit, a new call may push out an update
+    // that is queued for a key's lock, so that one busy key cannot keep the calls of other keys
+    // out. A new call that would itself only queue for a lock (`wouldWait`) pushes nothing out.
     this.#run.calls.mustHaveCapacity(wouldWait ? undefined : this.#locks)
   }
 
