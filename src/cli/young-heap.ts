@@ -1,16 +1,16 @@
 /**
  * Restarts a server's process with a smaller heap. Node.js lets the heap's young generation grow to
- * 64 MB, which a server then keeps for good. With 16 MB, a server needs hardly more CPU time.
- * V8 takes that size only at its start, so `dynamesh start` replaces its own
- * process with one that has the flag. The process id, the standard streams and the environment
- * stay. A relay with mailboxes does the same.
+ * 64 MB, which a server then keeps for good. With 16 MB, which is two semi-spaces of 8 MB, a server
+ * needs hardly more CPU time. V8 takes that size only at its start, so `dynamesh start` replaces
+ * its own process with one that has the flag. The process id, the standard streams and the
+ * environment stay. A relay with mailboxes does the same.
  */
 import { fstatSync, type Stats } from 'node:fs'
 import process from 'node:process'
 
 export const youngHeapFlag = '--max-semi-space-size=8'
 
-/** Returns if the process cannot be replaced, as on Windows. */
+/** This function returns only if it does not replace the process, as on Windows. */
 export function restartWithSmallYoungHeap(): void {
   const { execPath, execArgv, argv, env, platform, versions } = process
   // On Windows the attempt would print a warning.

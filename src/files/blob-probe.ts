@@ -11,7 +11,10 @@ import { abort } from '../adapters/indexeddb/transactions.ts'
 /** Browsers have been seen to leave an open request unanswered for ever. */
 const probeMsMax = 10_000
 
-/** Any other failure, such as a full disk, says nothing about blobs. */
+/**
+ * True for the two errors by which a browser refuses a blob. Any other failure, such as a full
+ * disk, says nothing about blobs.
+ */
 const isRefusal = (error: unknown): boolean =>
   error instanceof DOMException && ['UnknownError', 'DataCloneError'].includes(error.name)
 

@@ -35,6 +35,7 @@ export const proofNumber = 0
 /** No request has this id. An answer with it only tells the head. */
 export const unaskedId = 0
 
+/** In a `list` request, `known` is the digest of the listing that the member has already. */
 export type SocketRequest =
   | { readonly type: 'list'; readonly known: string }
   | { readonly type: 'read'; readonly name: string }
@@ -56,7 +57,10 @@ export interface SocketAnswer {
   readonly result?: AppendResult | undefined
 }
 
-/** One append, as a change of the listing that had the digest `previous`. */
+/**
+ * One append, as a change of the listing that had the digest `previous`. It adds the segment
+ * `name`, and removes the segments whose numbers are in `replaces`.
+ */
 export interface ListingChange {
   readonly previous: string
   readonly replaces: readonly number[]

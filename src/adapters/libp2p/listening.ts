@@ -11,7 +11,10 @@ import type { Logger } from '../../dynamo/ports/logger.ts'
 import { listenFailure } from '../net/failure-texts.ts'
 import type { TransportManager } from './transport-set.ts'
 
-/** Listens on each address. Relay reservations are made later, when a relay connects. */
+/**
+ * Listens on each address. `earlier` has the addresses of this peer's last run, whose ports are
+ * tried first for an address with port 0. Relay reservations are made later, when a relay connects.
+ */
 export async function listenOnAll(
   manager: TransportManager,
   addresses: readonly string[],

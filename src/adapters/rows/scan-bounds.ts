@@ -6,8 +6,9 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { ScanRange } from '../../dynamo/ports/storage.ts'
 
 /**
- * The bounds of a scan: `from` (exclusive if `isBehind`) and `end` (exclusive). `undefined` for an
- * empty range.
+ * Returns the bounds of a scan, or `undefined` if its range is empty. The scan begins at `from`, or
+ * just after it if `isBehind` is true. It stops before `end`, or at the end of the storage if `end`
+ * is `undefined`.
  */
 export function scanBounds({
   prefix,

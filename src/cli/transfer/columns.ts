@@ -11,7 +11,10 @@ import { columnsMax } from './limits.ts'
 import type { ImportChoices, Kind } from './choices.ts'
 import type { Field } from './values/field.ts'
 
-/** The columns of CSV that are no fields. `value` has an entry that is no object. */
+/**
+ * The columns of a CSV file that do not stand for a field of the entry. The column `_value` holds
+ * the whole entry if that is not an object, such as a plain number.
+ */
 export const ownColumns = {
   list: '_list',
   id: '_id',
@@ -33,7 +36,9 @@ export class Columns {
   }
 
   /**
-   * Finds the column of the ids: the one that `--id` names, or else the first of the `usual` names.
+   * Finds the column of the ids: the one that `--id` names, or else the first of the `usual` names
+   * that is a column and is not skipped. A column also counts under its new name from `--rename`.
+   * Returns `undefined` if there is none, or if the import makes new ids.
    */
   idAmong(columns: readonly string[], usual: readonly string[]): string | undefined {
     const { id, makesIds, skipped } = this.#choices
@@ -57,6 +62,7 @@ export class Columns {
     return this.#match(name, entry.names) ?? name
   }
 
+  /** Returns the type that `--type` gives to this column, under its own name or its field's. */
   kindOf(column: string, field: string): Kind | undefined {
     if (this.#choices.kinds.size === 0) return undefined
     const names = [...this.#choices.kinds.keys()]

@@ -2,7 +2,8 @@
  * Joins and splits the backup file of a group with photos. Format 1 is:
  *
  * 1. The line `dynamesh group backup 1`.
- * 2. For each file, a line with its name, and then its encrypted bytes. The name has the size.
+ * 2. For each file, a line with its name, and then its encrypted bytes. The name is
+ *    `HASH-SIZE`, so it tells how many bytes follow.
  * 3. An empty line.
  * 4. The bytes of `peer.export()`, which are the group's entries.
  *

@@ -9,8 +9,9 @@ import type { Device } from '../../files/device.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 
 /**
- * Copies each file, and then deletes the old storage. Both steps can be repeated after a crash.
- * Resolves to true if any file is unsent.
+ * Copies each file of `from` into `to`, and then deletes `from`. A `Device` is one such file
+ * storage. Both steps can be repeated after a crash. Resolves to true if any file is *unsent*,
+ * which means that it has not been uploaded to a relay yet.
  */
 export async function moveFiles(from: Device, to: Device): Promise<boolean> {
   const copied = new Set<string>()
@@ -18,11 +19,13 @@ export async function moveFiles(from: Device, to: Device): Promise<boolean> {
   for (let isDeleted = false; !isDeleted;) {
     for (const { path, kind, isSent } of await from.rows()) {
       if (copied.has(path)) continue
-      // The parts of an unfinished download are not worth a copy.
+      // Only the row of a whole file has no `kind`. The other rows, such as the parts of an
+      // unfinished download, are not copied.
       const found = kind === undefined ? await from.read(path) : undefined
       if (found !== undefined)
         await to.add(found.row, found.blob).catch((error: unknown) => {
-          // On a full disk a cached file may go, because the relay has it.
+          // The copy can fail, as on a full disk. A sent file may then be left out, because the
+          // relay has it. An unsent file stops the move before anything is deleted.
           if (!isSent) throw error
         })
       hasUnsent ||= !isSent
@@ -35,7 +38,8 @@ export async function moveFiles(from: Device, to: Device): Promise<boolean> {
 
 /**
  * Deletes the old storage, unless it has an unsent file that was not copied. Another tab, which
- * still shows the old link, may have added that file meanwhile.
+ * still shows the old link, may have added that file meanwhile. The result is then false, and the
+ * caller copies again.
  */
 async function clearUnlessNewer(device: Device, copied: ReadonlySet<string>): Promise<boolean> {
   const newer = new StoreError('ERR_CONFLICT', 'A file was added during the move.')

@@ -81,12 +81,14 @@ function watchesOf(
   changed: () => void,
   fail: (error: unknown) => void
 ): ReadonlyMap<string, StartWatch> {
-  // The watch covers the records that the query has read. Its limit is rounded up to a power of
-  // two, so that a growing history seldom needs a new watch.
+  // The watch covers the records that the query has read, whose number is `items`. Its limit is
+  // rounded up to a power of two, so that a growing history seldom needs a new watch.
   const limit = Math.min(2 ** Math.ceil(Math.log2(items + 1)), rangeLimitMax)
   const watchRecords = (): (() => void) => {
     const stopping = new AbortController()
     const { signal } = stopping
+    // A record's key is the prefix and a hexadecimal id, so this range has all keys with the
+    // prefix.
     const range = { from: `${prefix}0`, to: endOf(prefix), reverse: true, limit, signal }
     const follow = async (): Promise<void> => {
       for await (const _change of list.peer.watchRange(recordList, range)) changed()

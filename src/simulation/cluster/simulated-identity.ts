@@ -20,6 +20,8 @@ const NAMES =
 /** The name of the peer with number `index`, from 0. */
 export function peerName(index: number): PeerId {
   const name = NAMES[index % NAMES.length] ?? 'peer'
+  // When the names run out, they are used again with a number, such as `ada1`. That number is
+  // written in base 9 with 9 in place of 0, because base58 has no zero.
   const round = Math.floor(index / NAMES.length)
   return `${name}${round === 0 ? '' : round.toString(9).replaceAll('0', '9')}` as PeerId
 }

@@ -1,6 +1,7 @@
 /**
- * What happened in a run, as lines for people; and its fingerprint, so that two runs can be
- * compared without keeping all lines.
+ * Records what happens in one simulation, as lines of text for a person to read. Only the latest
+ * lines are kept. The trace's *fingerprint* is a hash of all lines, so two simulations can still be
+ * compared in full. The functions below the class put messages, events and records into words.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -20,7 +21,7 @@ export class Trace {
   // The 32-bit FNV-1a hash of all lines so far.
   #state = 0x811c9dc5
   #count = 0
-  /** Set it to false to save the time that it takes. */
+  /** Set this to false to record nothing, which makes a simulation faster. */
   isOn = true
 
   /** Adds a line. */
@@ -126,7 +127,10 @@ function describeValue(value: { readonly length: number } | undefined): string {
   return value instanceof Uint8Array ? keyText(value) : `${value.length} bytes`
 }
 
-/** Siblings by dot and value, then what else the record knows. */
+/**
+ * Shows a record as `{dot=value ...} knowing ...`: first its siblings, and then its context. A dot
+ * with `+` is one that the context has beside its version vector.
+ */
 export function describeRecord(record: StoredRecord): string {
   const siblings = record.siblings.map(
     ({ dot, value }) => `${shortDot(dot)}=${describeValue(value)}`
@@ -140,7 +144,10 @@ export function describeRecord(record: StoredRecord): string {
   )
 }
 
-/** First digits of the replica, epoch, counter. */
+/**
+ * Shortens a dot to `replica.epoch:counter`, with the first four digits of the replica's id. The
+ * replica's id and the epoch are the two parts of the dot's actor.
+ */
 export function shortDot({ actor, counter }: Dot): string {
   return `${actor.slice(0, 4)}.${Number.parseInt(actor.slice(16), 16)}:${counter}`
 }

@@ -11,9 +11,9 @@ import { isMemberRun } from '../engine/driver/run.ts'
 import { runOf } from '../peer/service/direct-link.ts'
 
 /**
- * Restores the blocks, each of which is one batch of the backup's contents. `peer.import()` also
- * pauses the app's actions, and waits until the other owners have the copies. Neither is needed
- * here, because the new server is still alone.
+ * Restores the blocks, each of which is one batch of the backup's contents. Unlike `peer.import()`,
+ * this neither pauses the app's actions nor waits until the other owners have the copies. Neither
+ * is needed here, because the new server is still alone.
  */
 export async function restoreBlocks(peer: Peer, blocks: AsyncIterable<BackupBlock>): Promise<void> {
   const run = runOf(peer)

@@ -3,7 +3,8 @@
  * Access), and then allows plain WebSockets from https too. Other browsers block those as mixed
  * content.
  *
- * No page can tell in advance what applies to it, so it always dials. This explains a failure.
+ * A page cannot tell in advance which of these rules applies to it, so it always dials. When a dial
+ * has failed, `diagnose` finds out whether the browser may be the cause.
  */
 import type { Obstacle } from '../../../dynamo/ports/network.ts'
 import { isLoopbackAddress, isPrivateAddress, type ParsedAddress } from '../addresses.ts'
@@ -41,6 +42,8 @@ export async function diagnose(
   }
   if (state === 'denied') return { reason: 'not-dialable', message: deniedText }
   if (!isMixedContent(address)) return undefined
+  // This is a plain WebSocket from an https page. A browser without the permission blocks it. With
+  // the permission granted, the failure has another cause. Otherwise the user has yet to decide.
   if (state === undefined || name === 'SecurityError') return notHttps
   if (state === 'granted') return undefined
   return {

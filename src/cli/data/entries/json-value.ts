@@ -4,8 +4,9 @@ import { faultsIn, type JsonFault } from '../../../app/runtime/json-faults.ts'
 export type Parsed = { readonly value: unknown } | { readonly why: string; readonly offset: number }
 
 /**
- * Matches what needs the slow path: 16 digits in a row or an exponent, which `JSON.parse` may
- * round, and `-0`, which is read as 0.
+ * Matches the numbers for which a plain `JSON.parse` is not enough. It may silently round a number
+ * with 16 digits or an exponent, so `faultsIn` has to check the text. And it keeps `-0`, which
+ * `parseJson` turns into 0.
  */
 const oddNumber = /[\d.]{16}|\d[eE]|\B-0/
 

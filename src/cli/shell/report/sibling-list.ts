@@ -14,8 +14,8 @@ import { wallTime } from './wall-time.ts'
 const previewLength = 24
 
 /**
- * A table of siblings, numbered as `get --sibling` counts them. With `isReadable`, a collection's
- * entry begins with its value.
+ * A table of siblings, numbered as `get --sibling` counts them. With `isReadable`, the column
+ * `BEGINS` shows a collection's entry as the JSON of its value, and not in its stored form.
  */
 export function siblingTable(siblings: readonly SiblingInfo[], isReadable = false): string {
   const columns = [

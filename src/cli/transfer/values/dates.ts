@@ -70,7 +70,11 @@ const isoOf = (day: Day): string => day.map(part => part.padStart(2, '0')).join(
 const isInCalendar = (day: string): boolean =>
   /^\d{4}-\d\d-\d\d$/.test(day) && new Date(day).getUTCDate() === Number(day.slice(-2))
 
-/** The instants at which a zone's clocks show a time: none or two in the hour when they change. */
+/**
+ * Returns the instants at which the clocks of a time zone show `local`, such as `2027-01-31T14:30`.
+ * There is usually one. A time that is skipped when summer time begins has none, and a time that is
+ * repeated when it ends has two. `zone` must print the offset, as in `GMT+01:00`.
+ */
 export function instantsMs(local: string, zone: Intl.DateTimeFormat): readonly number[] {
   const offsetMsAt = (timeMs: number): number => {
     const [, sign, hours = 0, minutes = 0, seconds = 0] =
@@ -81,8 +85,8 @@ export function instantsMs(local: string, zone: Intl.DateTimeFormat): readonly n
     )
   }
   const shownMs = Date.parse(`${local}Z`)
-  // The offsets of a day before and a day after are the candidates. One is right if the zone has it
-  // at the instant that it gives.
+  // The candidates are the zone's offsets a day earlier and a day later. Each turns `local` into an
+  // instant, and is right if the zone really has that offset at that instant.
   return [...new Set([shownMs - dayMs, shownMs + dayMs].map(offsetMsAt))]
     .filter(offsetMs => offsetMsAt(shownMs - offsetMs) === offsetMs)
     .map(offsetMs => shownMs - offsetMs)

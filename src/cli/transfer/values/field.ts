@@ -44,7 +44,11 @@ export class Field {
     return this.#names
   }
 
-  /** What an empty cell gives. A codec has no defaults, and `undefined` leaves its field out. */
+  /**
+   * The value that an empty cell stands for, which is the field's default. A collection with a
+   * codec has no defaults. There it is the first of `undefined`, `null` and `''` that the field
+   * takes, and `undefined` leaves the field out of the entry.
+   */
   get empty(): unknown {
     return this.type === undefined
       ? [undefined, null, ''].find(value => this.takes(value))
@@ -107,8 +111,9 @@ export class Field {
   }
 
   /**
-   * The schema of one field. If the entry's schema does not show it, one is derived: it validates a
-   * default entry with that field set, and keeps the issues about that field.
+   * Returns the schema of the field `name`. Zod and Valibot expose it (`shapeOf`). If they list a
+   * record's fields without this one, it has no schema. In all other cases, one is derived: it
+   * validates a default entry with that field set, and keeps the issues about that field.
    */
   #schemaOf(name: string): StandardSchemaV1 | undefined {
     if (this.#schema === undefined) return undefined
@@ -157,7 +162,7 @@ function nameIn({ path: [step] = [] }: StandardSchemaV1.Issue): string | undefin
 
 /**
  * Returns a function that gives the `Field` for a whole entry of a list. For a list that the model
- * lacks, it takes anything, and the record is refused later.
+ * lacks, that `Field` takes anything, and the import refuses the entry later.
  */
 export function fieldsOf(model: Model | undefined): (list: string) => Field {
   const byOptions = new Map<object | undefined, Field>()

@@ -67,7 +67,8 @@ export async function forgetData(
  * Deletes the databases that are named after the group's later links. A group keeps the database of
  * its first link. But release 0.9.0 created one for the current link, and could download the group
  * into it, before it failed to open the group. Such a database has no edits, and no record lists
- * it.
+ * it. A database is spared if it is the one that this group keeps, or if another group on the
+ * device uses its link.
  */
 export async function deleteStrayDatabases(
   records: GroupRecords,

@@ -77,12 +77,15 @@ export async function lockOut(host: PeopleHost, change: Change): Promise<Lockout
 }
 
 /**
- * Reads the old keyrings a last time. Ada may have joined a group on her phone alone, or have
- * forgotten one on her tablet, and the phone must be locked out of those too. The thief can
- * overwrite a keyring with nonsense, so a failed read does not stop the lockout.
+ * Reads the old keyrings a last time. The phone may have groups that the tablet lacks: Ada may have
+ * joined one on her phone alone, or have deleted (*forgotten*) one from her tablet. The phone must
+ * be locked out of those groups too. The thief can overwrite a keyring with nonsense, so a failed
+ * read does not stop the lockout.
  */
 async function fetchGroupsOfLostDevice(host: PeopleHost): Promise<void> {
   await finishMove(host)
+  // `declined` keeps the groups that this device has forgotten from coming back out of a keyring.
+  // It is emptied, so that the merge brings them back, and the lockout reaches them.
   const { keyrings } = await host.person.update(person => ({ ...person, declined: [] }))
   await Promise.all(
     keyrings.map(address =>
@@ -105,6 +108,8 @@ async function keepsLostDevice(host: PeopleHost, group: KnownGroup): Promise<boo
   const { keys, link } = membershipOf(group)
   if (await isAtUnannouncedLink(host, group)) return true
   if (!link.isRemoved) return !isLockable(group)
+  // The third case: a roster has replaced the link, and has no new link for Ada. If it lists one of
+  // her keys as somebody's former id, the thief has taken her place.
   const { roster } = (await newestRoster(host, group)) ?? {}
   const formerIds = roster?.format === 2 ? roster.people.flatMap(each => each.formerIds ?? []) : []
   return keys.some(({ id }) => formerIds.includes(id))
@@ -121,6 +126,8 @@ async function isAtUnannouncedLink(host: PeopleHost, group: KnownGroup): Promise
   const { invite } = group
   try {
     const { roster } = (await newestRoster(host, { ...group, invite: ledFrom })) ?? {}
+    // If Ada was removed, the newest roster must name her link among those that it replaces.
+    // Otherwise it must announce her link, with the same owner as that link names.
     if (link.isRemoved) return roster?.replaces.includes(linkIdOf(invite)) !== true
     return roster?.link !== linkIdOf(invite) || roster.owner !== invite.roster
   } catch (error) {
@@ -175,9 +182,9 @@ export async function pursueLockout(host: PeopleHost, id: string, change: Change
 }
 
 /**
- * Returns the old keys that sign the request, and that the owner is to drop. They are the keys that
- * she uses, and the `strays`: further keys that the thief may know, such as those that only her
- * laptop had.
+ * Returns Ada's old keys, which sign her request, and which the owner is to drop. They are the keys
+ * that Ada uses, and the `strays`: further keys that the thief may know, such as those that only
+ * her laptop had.
  *
  * A request has room for only a few, and the thief may have flooded the old keyring with keys in
  * order to push her real ones out. So her main key comes first, and then the keys that the roster

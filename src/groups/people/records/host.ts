@@ -235,16 +235,17 @@ export interface LinkState {
 }
 
 /**
- * A register that the group has left by a handover or a change of relays. Ben, who has been away
- * for months, still looks there, and its last roster is his forwarding address. So
- * `../rosters/link-cleanup.ts` keeps the register alive.
+ * A register of rosters that the group no longer uses, because the group has got another owner or
+ * other relays. Ben, who has been away for months, still looks there, and its last roster is his
+ * forwarding address. So `../rosters/link-cleanup.ts` keeps the register alive.
  */
 export interface Forward {
   readonly signer: string
   readonly relays: readonly string[]
   /**
-   * The register's last roster. Only the signer's device keeps it. If a relay has other rosters
-   * there, on top of which the signed copy does not fit, she signs this roster again.
+   * The register's last roster. Only the signer's device keeps it. A signed segment fits only on
+   * top of the segments that came before it. So if a relay has other rosters in the register, the
+   * signer signs this roster again.
    */
   readonly roster?: Roster
   /**

@@ -86,7 +86,9 @@ export abstract class SocketObject<Snapshot> {
   }
 
   /**
-   * Rebuilds the sockets' handlers, in order. A socket that is refused and closed gets `undefined`.
+   * Rebuilds the handler of each socket from its snapshot, and returns the handlers in the order of
+   * `sockets`. If the subclass refuses a socket, it closes that socket and returns `undefined` in
+   * its place.
    */
   protected abstract restore(
     sockets: readonly (readonly [HostSocket, Snapshot])[]
@@ -134,8 +136,8 @@ export abstract class SocketObject<Snapshot> {
     serve: (socket: HostSocket) => Restorable<Snapshot> | undefined
   ): Promise<Response> {
     this.#endSilentSockets()
-    // The ended sockets stop counting for the limits in a microtask, so the new socket waits for
-    // that.
+    // `#end` tells a socket's handler of the close only in a microtask, and until then that socket
+    // still counts towards the relay's limits. So the new socket waits for one microtask.
     await Promise.resolve()
     return upgrade(socket => {
       this.#state.acceptWebSocket(socket)
@@ -204,7 +206,8 @@ export abstract class SocketObject<Snapshot> {
     if (this.#ended.has(socket)) return
     this.#ended.add(socket)
     try {
-      // The runtime lists a socket until the other end has answered the close.
+      // The runtime lists a socket until the other end has answered the close. The attachment is
+      // cleared so that `wake` does not restore the socket's handler meanwhile.
       socket.serializeAttachment(null)
       socket.close(status)
     } catch {

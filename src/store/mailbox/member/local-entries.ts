@@ -153,8 +153,9 @@ export class LocalEntries {
     return wait<boolean>(done => {
       let isRefused = false
       operations.merge({ peer: self, as: 'relayed' }, key, record, {
-        // These are no hints, but further rows for the same commit. They say that a first download
-        // is unfinished, and no crash may leave the copies on the disk without them.
+        // The option `hints` adds rows to the commit of this copy. Here they are not hints of a
+        // fallback, but the rows which say that the device's first download is unfinished. Sharing
+        // the commit ensures that no crash leaves downloaded copies on the disk without those rows.
         hints: () => firstSync.unstoredRows,
         refused: () => (isRefused = true),
         settled: () => done(!isRefused),

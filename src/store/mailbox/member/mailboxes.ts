@@ -63,8 +63,8 @@ export class Mailboxes {
     const signal = (): AbortSignal => this.#connection.signal
     // An empty step of the driver makes the peer compute the group's state again.
     const changed = (): void => run.driver.step(() => undefined)
-    // A mailbox has lost entries. Unless another one is synced, this device's writes count as not
-    // uploaded again.
+    // This is called when a mailbox turns out to have lost entries, which may include this device's
+    // writes. Unless another mailbox is synced, those writes no longer count as uploaded.
     const lostEntries = (): void =>
       run.driver.step(() => {
         if (this.state !== 'synced') run.ringPeer.unshared.setAllInMailbox(false)
@@ -146,8 +146,10 @@ export class Mailboxes {
   }
 
   /**
-   * Resolves when the replica has the listing that a first visit shows, or has failed to store it.
-   * That needs no network. Then every mailbox is listed, because it may have news by now.
+   * Resolves when the replica has stored the segments that the page shows on a first visit, or has
+   * failed to. That needs no network, because the page has downloaded them. Then every mailbox is
+   * checked, because it may have news by now. `advanced` is called after each step of the driver
+   * during the wait.
    */
   async storeShown(advanced: (() => void) | undefined): Promise<void> {
     await this.#until(() => {

@@ -1,4 +1,8 @@
-/** The entries of a backup (`export.ts`) that come from a member's replica. */
+/**
+ * Lists the entries of a backup (`export.ts`) that come from a member's replica. An entry is marked
+ * `unsent` if its record may exist only on this device. If all values of a key have expired, a
+ * device lists an `ExpiredCopy` in place of the entries.
+ */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import {

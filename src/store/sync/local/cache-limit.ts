@@ -13,6 +13,7 @@ export function cacheLimit(
   { keptBytesMax, storage }: Pick<CheckedPeerOptions, 'keptBytesMax' | 'storage'>
 ): number | Promise<number> {
   if (keptBytesMax !== undefined) return keptBytesMax
+  // Only a storage that is given by its name has a quota, and only on a platform that reports one.
   if (offeredBytes === undefined || typeof storage !== 'string' || storage === 'memory')
     return keptBytesMaxDefault
   return offeredBytes().then(bytes =>

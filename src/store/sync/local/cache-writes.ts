@@ -6,8 +6,9 @@
  * Two kinds of rows make a *claim* about the others. A *span mark* says that no item in an interval
  * of a list is missing. A *cursor* says up to where the list's change feed has been applied. Ada
  * may close her tab between any two commits. If a claim were then on the disk without its items,
- * her list would count as complete although it has holes. So a claim is stored with the last of its
- * items, and deleted with the first.
+ * her list would count as complete although it has holes. So a new claim is held back until the
+ * commit that empties the buffer of rows. The deletion of a claim, as when an item is evicted, goes
+ * into the very next commit, so that the claim never outlasts its items.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { commitBytesMax } from '../../../dynamo/core/limits.ts'

@@ -19,6 +19,11 @@ const nextPageWithinMs = 2000
 /** How many unfinished reads are remembered at a time. */
 const readsMax = 256
 
+/**
+ * A read that has more pages to come. `span` covers its pages so far, and `endedMs` is when the
+ * last of them arrived. `isIntact` is true while the cache has lost no item of the list since the
+ * read began.
+ */
 interface PagedRead {
   readonly span: Span
   readonly isIntact: () => boolean

@@ -18,7 +18,12 @@ export function changeRowKey(entry: OutboxEntry): Uint8Array {
   return concatBytes(changeRowPrefix, entryKey(entry))
 }
 
-/** `undefined` if the entry needs no such row. */
+/**
+ * Returns `undefined` if the entry needs no such row. Beside the change, the row stores two flags
+ * of the entry. `endsStep` says that the servers must validate this write before the next write of
+ * its key. `wasBuiltOnLost` says that a rebase has taken writes which the owners had lost out of
+ * its context.
+ */
 export function encodeChangeRow(entry: OutboxEntry): Uint8Array | undefined {
   const { request, endsStep, wasBuiltOnLost, change } = entry
   if (change === undefined && !endsStep && !wasBuiltOnLost) return undefined
@@ -27,8 +32,11 @@ export function encodeChangeRow(entry: OutboxEntry): Uint8Array | undefined {
 }
 
 /**
- * Reads the row into the entry. Returns false for a row of another write: a release that knew no
- * such rows may have left it behind, and used its number again.
+ * Reads the row into the entry. Returns false if the row is malformed, or belongs to another write.
+ *
+ * The row's key has the entry's sequence number. A release that knows no such rows may have deleted
+ * an entry, left its row behind, and given the same number to a new entry. So the row also stores
+ * its write's request id, which must match.
  */
 export function readChangeRow(entry: OutboxEntry, bytes: Uint8Array): boolean {
   const isRead = ofDataTypes(() => {

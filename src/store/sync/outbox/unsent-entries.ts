@@ -15,8 +15,9 @@ export function isUnsent(entries: Entries, entry: OutboxEntry): boolean {
 
 /**
  * Selects the entries that are unsent now and `isAwaited`, and returns a check to poll. The check
- * is true once each of them is on a server, is refused, or `isExcused`. If a later write has
- * replaced an entry (`coalescing.ts`), that write counts instead.
+ * is true once each of them is on a server or is refused. It does not wait for an entry for which
+ * `isExcused` is true at that moment. If a later write has replaced an entry (`coalescing.ts`),
+ * that write counts instead.
  */
 export function checkOfSent(
   entries: Entries,
@@ -26,6 +27,8 @@ export function checkOfSent(
   const awaited = unsentOf(entries).filter(isAwaited)
   const isSent = (entry: OutboxEntry): boolean => !isUnsent(entries, latestOf(entry))
   return () => {
+    // Sent entries are dropped from the end, so that the next poll need not look at them again. An
+    // excused entry stays, because its excuse may end.
     while (awaited.length > 0 && isSent(awaited.at(-1) as OutboxEntry)) awaited.pop()
     return awaited.findLast(entry => !isSent(entry) && !isExcused(latestOf(entry))) === undefined
   }

@@ -114,6 +114,7 @@ interface FeedSession {
 
 export class ListFollower implements ListSource {
   readonly watched: WatchedList
+  /** True if the list's owner has never received the list (`#updateOrphaned`). */
   isOrphaned = false
   readonly #dependencies: FollowerDependencies
   readonly #wholeList: Span
@@ -365,7 +366,8 @@ export class ListFollower implements ListSource {
 
   /**
    * Tracks whether the list is orphaned, which means that its owner has never received it. Once the
-   * owner has, its items may still take several pages to get here.
+   * owner has the list, its items may still take several pages to get here. So the flag stays set
+   * until the feed has caught up.
    */
   #updateOrphaned(page: FeedPage): void {
     const isOrphaned = page.isOrphaned === true || (this.isOrphaned && !page.isCurrent)

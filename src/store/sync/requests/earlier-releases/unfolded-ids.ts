@@ -33,7 +33,11 @@ function mayBeUnfolded(id: RequestId, members: Writers): boolean {
   return !endsInCounter && !isRetryId(id) && members.ofReplica(writerOf(id)) === undefined
 }
 
-/** A stored id ends in the checksum of its value, which is all zeros for a delete. */
+/**
+ * A stored id is 24 digits and then the checksum of the written value, which is all zeros for a
+ * delete. This is true if the record has a write with the first 24 digits of `id` and such a
+ * checksum.
+ */
 const hasIdWithZeros = (record: WholeRecord, id: RequestId): boolean =>
   writeOf(record, requestOf(id, undefined)) !== undefined
 
