@@ -54,7 +54,7 @@ export class Deletions {
     await dropParts(rows, path)
   }
 
-  /** Handles the broadcast of a delete, from this tab or another. */
+  /** Handles the message that `recordDelete` announces to all tabs, this one included. */
   onDeleteMessage(path: string): void {
     this.#deleted.set(path, true)
     this.changed(path)

@@ -21,7 +21,10 @@ export interface Album {
    * the statement lacks a member's valid signature.
    */
   lastStatement(signal: AbortSignal): Promise<Statement | undefined>
-  /** Sends a statement. Resolves to `'conflict'` if the album no longer has `statement.version`. */
+  /**
+   * Sends a statement. This is a compare-and-swap: it resolves to `'conflict'` if the album's
+   * version is no longer `statement.version`.
+   */
   declare(statement: Statement, signal: AbortSignal): Promise<StatementAnswer | 'conflict'>
   uploadState(name: string, signal: AbortSignal): Promise<UploadState>
   putPart(name: string, offset: number, part: Uint8Array, signal: AbortSignal): Promise<UploadState>

@@ -57,8 +57,9 @@ interface Checkpoint {
    */
   readonly lastEntry: number
   /**
-   * True when it must end before the next commit. Otherwise a user who always closes the tab soon
-   * would begin a checkpoint at each visit and never finish one, while the log grows.
+   * True if the checkpoint must be finished before the next commit. Otherwise a user who always
+   * closes the tab soon would begin a checkpoint at each visit and never finish one, while the log
+   * grows.
    */
   readonly isOverdue: boolean
 }
@@ -89,7 +90,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Adds the entries of a commit to its transaction. Returns what to call when that is complete.
+   * Adds a commit's rows to its transaction, as one or more entries of the log. Call the returned
+   * function once the transaction has committed: it applies those entries to the copy in memory.
    */
   append(transaction: IDBTransaction, rows: readonly PackedRow[], total: number): () => void {
     const entries = rows.length === 0 ? [rows] : split(rows, ENTRY_BYTES)
@@ -186,7 +188,11 @@ export class WriteAheadLog {
     return moved.reduce((sum, row) => sum + packedBytes(row), 0)
   }
 
-  /** The changes of a step, one list for each page. Keys after all pages begin a new one. */
+  /**
+   * Takes the changes for one step from the end of `keysLeft`, and returns one list for each page
+   * that they go into. `pages` has the keys of the next few pages. If it has fewer than
+   * `STEP.pageKeys`, no page follows them, and the keys after them begin a new page.
+   */
   #byPage(
     keysLeft: readonly string[],
     pages: readonly string[]

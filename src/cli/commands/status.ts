@@ -125,8 +125,8 @@ async function withDiskWarning(
   if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
   // The *reserve* is the free space below which a storage refuses ordinary writes. A large storage
-  // also leaves space for a compaction, so it refuses writes, and reports `isDiskLow`, earlier.
-  // With that flag, the disk counts as full below three times the reserve.
+  // also leaves space for a compaction, so it may refuse writes while more than the reserve is
+  // free. It then reports `isDiskLow`, and the disk counts as full below three times the reserve.
   const fullBelowBytes = diskReserveBytesDefault * (isDiskLow ? 3 : 1)
   if (freeBytes >= fullBelowBytes) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`

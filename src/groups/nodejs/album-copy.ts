@@ -105,11 +105,11 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
 }
 
 /**
- * Asks the empty album of a new link to copy the needed files from the albums of the `earlier`
- * mailboxes, which saves their upload. That takes a statement, and this copy cannot know whether
- * its list is complete. So the statement gets the date 0. An always-on copy heeds a statement only
- * for the files that are older than it (`#applyStatement`), so none deletes a file because of this
- * one.
+ * Asks the empty album of a new link to take over the needed files from the albums of the `earlier`
+ * mailboxes, which saves their upload. The request has to be a statement. But this server may lack
+ * some of the group's files, and its statement would declare those unneeded. So the statement gets
+ * the date 0. An always-on copy heeds a statement only for the files that are older than it
+ * (`#applyStatement`), so no copy deletes a file because of this statement.
  */
 async function requestTakeover(
   album: Album,

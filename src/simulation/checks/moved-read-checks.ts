@@ -3,8 +3,9 @@
  * owners. A server then joins, and the key begins to move to it. Ben's get must still show her value,
  * if R + W > N and R owners of both the old and the new ring have answered him.
  *
- * It applies only in runs without other faults. It leaves out requests through a peer that has met no
- * member yet, and writes held by fallbacks, which reach the owners later.
+ * The check applies only in runs without other faults. It leaves out requests through a peer that
+ * has met no member yet, and writes held by fallbacks, which reach the owners later.
+ * `ownersInRings` gives a key's owners in each ring that a peer uses, as one list for each ring.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
@@ -74,6 +75,10 @@ export class MovedReadChecks {
         )
   }
 
+  /**
+   * True if the peer knew the cluster's members at `atMs`. For a peer that has never reported
+   * `members-known`, it is enough that the peer is up.
+   */
   #knowsOthers(peer: PeerId, atMs: number): boolean {
     const knownAtMs = this.#membersKnownAtMs.get(peer)
     return knownAtMs === undefined

@@ -15,8 +15,9 @@ export interface NetworkGate {
    */
   pass(): Promise<void>
   /**
-   * The peer calls this after each step of its protocol. It closes the gate if the last check of
-   * the link is too old. A timer would do that too late on a phone that wakes from sleep.
+   * The peer calls this after each step of its protocol. It closes the gate if too much time has
+   * passed since the link was last confirmed to be the newest. A timer would do that too late on a
+   * phone that wakes from sleep.
    */
   closeIfExpired(): void
 }

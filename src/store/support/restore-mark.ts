@@ -27,11 +27,14 @@ export interface RestoreRecord {
   /**
    * The time spans whose writes the recent restores have lost, as a flat list: backup time, restore
    * time, backup time, and so on. It ends with the last backup's time, whose span ends at `atMs`. A
-   * device needs them for the keys that it may no longer read. It cannot check its writes there, so
-   * it takes those within a span for lost.
+   * device needs them for the keys that it may no longer read. It cannot read those keys to see
+   * whether its writes have survived, so it assumes that each write made within a span is lost.
    */
   readonly lostSpansMs?: readonly number[]
-  /** The last restore that may have undone changes of teams. */
+  /**
+   * The time of the last restore that may have undone changes of teams, such as a removal. A
+   * restore with `isEndOfStream` does not count, because its backup has all those changes.
+   */
   readonly rolledBackAtMs: number
 }
 

@@ -1,6 +1,7 @@
 /**
- * Deep equality of two decoded values. An own edit is decoded again when it is stored and when it
- * is acknowledged, which must not redraw its row.
+ * Deep equality of two decoded values. When Ada edits an entry, her value is decoded again once it
+ * is stored, and once more when it is acknowledged. Each decoding makes new objects. Comparing
+ * their contents shows that nothing has changed, so her page need not draw the entry again.
  */
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
 
@@ -9,6 +10,8 @@ import { jsonDepthMax } from '../../dynamo/core/limits.ts'
  * only to itself.
  */
 export function isSameData(a: unknown, b: unknown): boolean {
+  // An object that is met twice, as in a cycle, counts as different, which bounds the work. Objects
+  // with the same fields in another order count as different too.
   const seen = new Set<object>()
   const isSame = (left: unknown, right: unknown, depth: number): boolean => {
     if (Object.is(left, right)) return true

@@ -13,8 +13,9 @@ interface Components {
 }
 
 /**
- * Returns the settings of the libp2p node that save this work. Unless libp2p is debugged, it gets a
- * silent logger, because it makes two dozen loggers for each connection.
+ * Returns the settings of the libp2p node that save this work. The two `services` only patch the
+ * components that libp2p passes to them, and return an empty object. Unless libp2p is being
+ * debugged, it also gets a silent logger, because it makes two dozen loggers for each connection.
  */
 export function lessBookkeeping(isDebugged: boolean): NonNullable<Transports['settings']> {
   return {
@@ -32,8 +33,8 @@ const silent: Logger = Object.assign(() => {}, {
 export const silentLogger: ComponentLogger = { forComponent: () => silent }
 
 /**
- * Makes listing all connections linear. libp2p does that whenever one opens, and would copy the
- * list once for each peer in it.
+ * Lists all connections in linear time. libp2p lists them whenever a connection opens, and its own
+ * code takes quadratic time, because it copies the list once for each peer.
  */
 function flatConnections({ connectionManager: manager }: Components): object {
   const ofPeer = manager.getConnections.bind(manager)

@@ -7,7 +7,8 @@
  * Noise delivers only whole messages. With ten circuits on 64 kbit/s, a message of 16 KiB takes 20
  * s, in which the layers above would take the peer for dead. So the circuit itself reports a slow
  * transfer at both ends. The receiver sees chunks arrive, and tells the sender by giving credit
- * earlier than usual. Both ends then call `moved`, which counts as a sign of life.
+ * earlier than usual. Both ends then call their option `moved`, which the layers above count as a
+ * sign of life.
  */
 import {
   AbstractMultiaddrConnection,
@@ -38,9 +39,15 @@ type Leg = 'incoming' | 'queued' | 'forwarded' | 'burst'
 const creditStepBytes = windowBytes / 4
 /** A transfer that lasts this long is slow, and is reported at this interval. */
 const reportEveryMs = 400
-/** How long a transfer counts as moving after its last progress: the other circuits have turns too. */
+/**
+ * How long a transfer counts as moving after its last progress. It may make none for a while,
+ * because the other circuits have their turns on the socket.
+ */
 const movingForMs = 4000
-/** A burst of this size counts as moving at once: over a slow downlink, its first credit is late. */
+/**
+ * A *burst* is this many bytes, sent without any bytes in return. It counts as moving at once, for
+ * `lastsMs`, because a receiver with a slow downlink is late to give its first credit.
+ */
 const burst = { bytes: 16 * 1024, lastsMs: 1500 } as const
 
 export class Circuit extends AbstractMultiaddrConnection {
@@ -115,8 +122,8 @@ export class Circuit extends AbstractMultiaddrConnection {
   }
 
   /**
-   * True if the circuit takes more bytes. Any more should wait in the session's lanes, where a
-   * small message can still overtake them.
+   * True if the circuit takes more bytes. Otherwise further bytes should wait in the layer above,
+   * whose separate streams (*lanes*) let a small message overtake a large one.
    */
   get #hasCapacity(): boolean {
     const { queue } = this.#options

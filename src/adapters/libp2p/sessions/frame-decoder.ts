@@ -13,12 +13,16 @@ import { frameBytesMax } from '../../../dynamo/core/limits.ts'
 const lengthBytes = 4
 const smallestBufferBytes = 4 * 1024
 const keptBufferBytes = 64 * 1024
-/** Most streams never have a frame that spans chunks, and a server has two for each tab. */
+/**
+ * A decoder begins without a buffer. Most streams never have a frame that spans chunks, and a
+ * server has two streams for each tab.
+ */
 const noBuffer = new Uint8Array(0)
 
 /**
  * Gets each frame without its length: kind and body, as a view that is valid during the call only.
- * It is no `Buffer` of Node.js, whose `slice` would copy nothing and keep the whole chunk alive.
+ * The view is a plain `Uint8Array`, so its `slice` makes a copy. The `slice` of a Node.js `Buffer`
+ * would not, and would keep the whole chunk alive.
  */
 export type FrameSink = (frame: Uint8Array) => void
 

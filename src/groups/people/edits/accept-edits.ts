@@ -130,7 +130,7 @@ export async function withMissingEdits<Result>(
  * vector. That vector counts the edits of each writer that the value includes. Cy could claim that
  * her value includes 1,000 edits of Ben's phone, although the phone has made five. A merge would
  * then drop the phone's next edits as seen already. So no count of a member's device may be higher
- * than in the group's own value.
+ * than in the group's own value. `memberDevices` are the devices of the present members.
  */
 function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<string>): boolean {
   const key = bytesOf(edit.key)
@@ -169,7 +169,9 @@ export async function accept(
   const [key, value] = [bytesOf(edit.key) as Uint8Array, bytesOf(edit.value)]
   const dots = replaced.map(({ dot }) => dot)
   const original = parseDot(edit.dot)
-  // Cy could give a future dot of Ben's as her own. Superseding that dot would hide his write.
+  // The new write also supersedes Cy's original, by the dot that her file gives. But Cy could put a
+  // dot there that Ben has yet to use, and superseding it would hide his future write. So the dot
+  // is left out if it is one of a member (`isMemberDot`).
   if (!isMemberDot(original)) dots.push(original)
   const seen = { context: withDots(emptyContext, dots), writes: [] }
   // `put` takes only a context that is *sealed*, which means authenticated for the key. `get`

@@ -1,7 +1,8 @@
 /**
- * A compare-and-swap register at a relay: a mailbox whose newest segment has one JSON document.
- * It stores a *roster* (an owner's announcement of a group's new invite link) or a *keyring* (the
- * groups that a person's devices share). To a relay, a register is like any other mailbox.
+ * A compare-and-swap register at a relay: a mailbox whose newest segment has one JSON document. It
+ * stores a *roster* (an owner's announcement of a group's new invite link) or a *keyring* (the
+ * groups that a person's devices share), or the state of an invitation. To a relay, a register is
+ * like any other mailbox.
  *
  * A *mailbox* is a list of signed, immutable files (*segments*), and its *listing* is their names.
  * The relay appends a segment only if the listing is still the one that the writer has read.

@@ -84,7 +84,8 @@ export function keyringRegisters(
 
 /**
  * Reads the keyring of a device link. The link's own relays are asked first, because the relay of
- * some other group on this device would answer that it has nothing, and might answer sooner.
+ * some other group on this device would answer that it has nothing, and might answer sooner. Only
+ * if that read fails are the relays of this device's groups asked too.
  */
 export async function findKeyring(host: PeopleHost, address: KeyringAddress): Promise<Keyring> {
   const read = async (groups: readonly KnownGroup[]): Promise<Keyring> => {
@@ -196,7 +197,8 @@ export async function mergeIntoDevice(
 ): Promise<Keyring> {
   // In a *lockout*, a person whose device was stolen gets a new keyring and new keys. The thief can
   // still write the old keyring, and could pass it off as one from a lockout in order to plant a
-  // new key of his own.
+  // new key of his own. So the document's claim to come from a lockout must agree with the address
+  // that this device has stored.
   if (keyring !== undefined && keyring.isFromLockout !== isFromLockout(address))
     throw new StoreError('ERR_MAILBOX', 'A linked device has damaged the keyring. Lock it out.')
   // The caller writes the result into the keyring at `address`. If another tab has begun a lockout

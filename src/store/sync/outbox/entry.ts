@@ -96,17 +96,18 @@ export class OutboxEntry implements Write {
    */
   mayBeStoredElsewhere = false
   /**
-   * The deduplication records of the tabs' calls that it stands for. They are stored with its row.
+   * One record for each call of a tab that this entry carries out (`taken-calls.ts`). They are
+   * stored with the entry's row, so that a call which a tab repeats is recognised.
    */
   callRecords = noCallRecords
 
-  /** True if it waits for all work before it (`dependent-writes.ts`). */
+  /** True if the write waits for all earlier work, such as an upload (`dependent-writes.ts`). */
   isDependent = false
-  /** It is sent when no entry of a lower rank waits (`send-order.ts`). */
+  /** The entry is sent when no entry of a lower rank waits (`send-order.ts`). */
   rank = 0
   /**
-   * Identifies its batch, if that has both deletes and other writes, and is 0 otherwise. It is the
-   * rank of the batch's deletes.
+   * This is 0 unless the entry belongs to a batch that has both deletes and other writes. It is
+   * then the rank of that batch's deletes, which also serves as the batch's id.
    */
   batch = 0
 
@@ -119,7 +120,8 @@ export class OutboxEntry implements Write {
   /** What its user has changed in a data type, also in the entries that it has replaced. */
   change: OwnChange | undefined
   /**
-   * True if the servers must validate it before the next write of its key, which cannot replace it.
+   * True if the servers must validate this write by itself, before the next write of its key. That
+   * next write therefore cannot replace this entry.
    */
   endsStep = false
   /** True if a rebase has taken writes out of its context which the owners had lost. */
@@ -132,8 +134,9 @@ export class OutboxEntry implements Write {
   /** The request ids of the writes that its writer had seen before they had a dot, latest first. */
   follows = noRequests
   /**
-   * The series of offline edits (`dynamo/core/versions/series.ts`) that the entry ends, and the series
-   * that it has replaced. Empty if it has replaced no entry.
+   * One marker for each series of offline edits that this entry has replaced, beginning with the
+   * series that it ends itself (see `continueSeries`, and `dynamo/core/versions/series.ts`). The
+   * list is empty if the entry has replaced no other.
    */
   series = noRequests
 
@@ -302,7 +305,10 @@ export class OutboxEntry implements Write {
     this.#addSuperseded([{ request: nameOfFormerDot(this.request, dot), dot }])
   }
 
-  /** Lists these writes as superseded. The list is bounded, so they go just behind its first. */
+  /**
+   * Lists these writes as superseded. The list is bounded, and is cut at its end. So they are put
+   * near its front, just behind its first write.
+   */
   #addSuperseded(names: readonly SupersededWrite[]): void {
     const { context, writes } = this.seen
     const all = [...writes.slice(0, 1), ...names, ...writes.slice(1)]
@@ -397,9 +403,10 @@ export class OutboxEntry implements Write {
   ): StoredRecord<Value | Uint8Array> {
     const { request, value, expiresAtMs, seen, receipt } = this
     const readBack = receipt?.readBack
-    // `readBack` is the key's record as it was read after the owners had answered that they knew
-    // the write already. It is shown in place of the write. While that read is missing, `readBack`
-    // is empty, and the write is not shown, unless the key would then look absent.
+    // If the owners have answered that they knew the write already, the key is read again, and
+    // `readBack` is the record from that read. It is shown in place of the write. Until the read
+    // has succeeded, `readBack` is an empty record, so `record` is shown as it is. Only if both are
+    // empty is the write itself shown, so that the key does not look absent.
     if (readBack !== undefined && readBack.siblings.length + record.siblings.length > 0)
       return mergeRecords(record, readBack)
     if (receipt !== undefined && !receipt.mayBeOfOtherAttempt)

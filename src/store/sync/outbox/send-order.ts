@@ -30,7 +30,7 @@ export function listOf(key: Uint8Array): string {
   return list === undefined ? '' : toMapKey(list)
 }
 
-/** So many lists are looked at to choose a coordinator. */
+/** `someKeys` returns keys of at most this many lists. A coordinator is chosen by those keys. */
 const sampledListsMax = 8
 
 /** A multiset of ranks, which knows its lowest. */
@@ -113,7 +113,7 @@ export class SendOrder {
 
   /**
    * Call for each entry of an earlier run. Its call may have resolved, so this run's writes come
-   * after it.
+   * after it. An entry's `batch` is a rank too: that of the deletes in its batch.
    */
   loaded({ rank, batch }: OutboxEntry): void {
     this.#lastRank = Math.max(this.#lastRank, rank + 1, batch + 1)
@@ -162,7 +162,8 @@ export class SendOrder {
 
   /**
    * Call when an attempt has failed while the device reached a peer. Owners with a full disk may
-   * fail for days, and must not stop the writes of other lists.
+   * fail for days, and must not stop the writes of other lists. So once a list has failed for
+   * `failingMsMax`, its entries no longer block higher ranks.
    */
   failed({ key }: OutboxEntry, nowMs: number): void {
     const list = listOf(key)

@@ -16,8 +16,9 @@ import { decodeEntry } from './entry-row.ts'
 /**
  * Loads the overlay. It includes acknowledged writes, because a page may have ended before it
  * stored them in the cache. But it hides one that was acknowledged half of `tombstoneGraceMs` ago
- * or earlier. Somebody may have deleted that value, and the tombstone may have been
- * garbage-collected.
+ * or earlier. Ben may have deleted Ada's old value since, and his tombstone may have been
+ * garbage-collected. Nothing would then supersede her write, and she would see the deleted value
+ * again.
  */
 export async function storedOverlay(
   rows: Pick<Storage, 'scan'>,

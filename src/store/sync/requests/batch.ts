@@ -110,7 +110,8 @@ export class Batches {
       run.tickets?.mustGrant('write', key)
     )
     if (checking !== undefined) await checking
-    // A tab repeats its call after a change of the leader, which may have executed it already.
+    // When the leading tab goes away, the calling tab repeats its call at the new leader. The old
+    // leader may have put the batch into the outbox already, and it must not be written twice.
     const repeatedCall = request.call?.isRepeated === true ? request.call : undefined
     if (repeatedCall !== undefined && (await outbox.retried.hasBatch(repeatedCall)))
       return { durable: false }
@@ -155,7 +156,8 @@ export class Batches {
     const { outbox } = this.#dependencies
     const [first] = writes
     if (first === undefined || writes.length > 1) return outbox.putAll(writes, options)
-    // A single write is an ordinary put. If it is refused while its call waits, nothing stays.
+    // A batch of a single write is treated as an ordinary put. If the owners refuse that write
+    // while the call still waits, the call fails, and nothing stays in the outbox.
     return [this.#writes.answer(first.key, outbox.put(first, options, {}), options)]
   }
 
@@ -321,7 +323,10 @@ function durableOrThrow(outcome: PutOutcome): boolean {
   )
 }
 
-/** A batch cannot be retried by the id of one of its writes. */
+/**
+ * Removes the request id from an error. That id belongs to one write of the batch, and the caller
+ * cannot retry the whole batch by it.
+ */
 function withoutRequestId(error: unknown): unknown {
   if (!isStoreError(error) || error.details['requestId'] === undefined) return error
   const fate = error.outcome === 'none' ? 'was not stored' : 'may be stored, whole or not at all'

@@ -17,7 +17,10 @@ export interface WatchedPeer extends FollowingPeer {
 /** How long a new watch waits for the owners before it shows what this device keeps. */
 const firstWaitMs = 100
 
-/** A device that has no connection yet shows what it has at once. */
+/**
+ * Returns how long a new watch waits for the owners. A device that has no connection yet does not
+ * wait, and shows its local copies at once.
+ */
 export function firstWaitOf({ run }: WatchedPeer): number {
   return run.connectivity.isConnected || run.options.durable ? firstWaitMs : 0
 }
