@@ -126,7 +126,8 @@ async function withDiskWarning(
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
   // The *reserve* is the free space below which a storage refuses ordinary writes. A large storage
   // also leaves space for a compaction, so it may refuse writes while more than the reserve is
-  // free. It then reports `isDiskLow`, and the disk counts as full below three times the reserve.
+  // free. A storage reports `isDiskLow` when it is close to refusing writes, or does so. With that
+  // flag, the disk counts as full below three times the reserve.
   const fullBelowBytes = diskReserveBytesDefault * (isDiskLow ? 3 : 1)
   if (freeBytes >= fullBelowBytes) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`
