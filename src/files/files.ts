@@ -4,13 +4,16 @@
  * state. A file is *unsent* until the remote has stored it, and only a sent file can be evicted.
  *
  * The *remote* is the server or relay that keeps the files. The device has a *row* of metadata for
- * each file, and for each copy or delete that it has to send. All tabs share the rows, and tell
- * each other of changes (`#announce`, `receive`).
+ * each file, and for each request to copy or delete a file, which waits in the same queue as the
+ * uploads. All tabs share the rows, and tell each other of changes (`#announce`, `receive`).
  *
- * An app's file server, the *handler*, also has a *catalog* (`remote.ts`), which knows deletes and
- * who may read a file. With a catalog, the device drops the files whose grant its user has lost,
- * and sends again what a server's restore has lost. With the option `peer`, the files are a *part*
- * of that peer, so its sync state and its sign-out include them.
+ * An app's file server, the *handler*, also has a *catalog* (`remote.ts`), which tells whether a
+ * file was deleted and who may read it. With a catalog, the device drops the files that its user
+ * may no longer read (`lost-grants.ts`). It also sends again the files that the server has lost by
+ * being restored from a backup (`reconciler.ts`).
+ *
+ * With the option `peer`, the files register as a *part* of that peer. The peer's sync state then
+ * counts the unsent files, and its sign-out deletes the files.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Peer } from '../store/api/peer.ts'
@@ -106,7 +109,7 @@ class DeviceFiles implements Files {
   readonly #cache: Cache
   readonly #deletions: Deletions
   readonly #remote: Remote
-  /** The checks of grants and the reconciler are missing if the remote has no catalog. */
+  /** `#lostGrants` and `#reconciler` are `undefined` if the remote has no catalog. */
   readonly #lostGrants: LostGrants | undefined
   readonly #reconciler: Reconciler | undefined
   readonly #fetcher: Fetcher
@@ -335,8 +338,9 @@ class DeviceFiles implements Files {
   async #untilSent(signal: AbortSignal): Promise<void> {
     await this.#reconciler?.once()
     await this.#rows.reread()
-    // A copy whose source has not arrived after a minute counts as a problem, and this call then
-    // stops waiting for that copy. So the problem is published first.
+    // The remote can copy a file only once it has the original. If the original has not arrived
+    // after a minute, the copy counts as a problem, and this call does not wait for it. No row
+    // changes at that moment, so the state is published here, to show the problem first.
     this.#publish()
     const awaited = new Set(this.#unsent.map(({ path }) => path))
     const isSettled = (): boolean =>
@@ -348,7 +352,8 @@ class DeviceFiles implements Files {
   async close(): Promise<void> {
     this.#closed.abort()
     // After a sign-out, the files must leave the screen. If the sign-out was in another tab, the
-    // peer may hear of it first, and close these files before their own message arrives.
+    // peer may hear of it first, and close this object before that tab's message `'forgotten'`
+    // arrives.
     if (this.#isForgotten || this.#peer?.stopped().snapshot()?.details['isForgotten'] === true)
       this.#forgotten.abort()
     await Promise.all([this.#sender.ended, this.#fetcher.ended()])
@@ -408,7 +413,8 @@ class DeviceFiles implements Files {
     const report = this.#lastReport
     const unsent = this.#unsent.map(row => this.#describe(row, report))
     const error = report?.kind === 'failed' ? errorOf(report.reason) : undefined
-    // A move is a copy and a delete. The delete is *held* for as long as the copy is a problem.
+    // A move is a copy and then a delete of the original. That delete waits for the copy, and is
+    // counted as *held* while the copy has a problem, such as a refusal.
     const sources = new Set(this.#unsent.flatMap(row => (problemOf(row) ? sourcesOf(row) : [])))
     const held = this.#unsent.filter(row => isDeleting(row) && sources.has(row.path)).length
     const counts = { adding: this.#enqueuingCalls, held }

@@ -51,7 +51,7 @@ export class RowCache {
   }
 
   async add(row: Row, blob: Blob): Promise<void> {
-    // A download that ends late must not leave its bytes behind a sign-out.
+    // A download that ends after a sign-out must not store its bytes.
     if (this.#isCleared) throw closedError()
     await this.#device.add(row, blob)
     await this.#changed(row.path)
@@ -80,7 +80,8 @@ export class RowCache {
     if (path !== undefined) this.#changes += 1
     const isFullReadDue = this.#isStale || this.#changes >= this.#rows.size / 8
     if (path !== undefined && !isFullReadDue) {
-      // A row whose bytes are lost cannot be read alone.
+      // `read` loads the file's bytes with its row, and may fail if those are lost. The full read
+      // below loads only rows, and so still works.
       const found = await this.#device.read(path).catch(() => 'unreadable' as const)
       if (found !== 'unreadable') return this.#set(path, found?.row)
     }

@@ -25,7 +25,7 @@ const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileByte
 export interface SpoolDependencies {
   readonly rows: RowCache
   readonly cache: Cache
-  /** True if each part is stored and then leaves the memory. */
+  /** True for a file that is too large for the memory. Its parts are held as blobs on the disk. */
   readonly isOnDisk: boolean
 }
 
@@ -50,7 +50,10 @@ export class Spool {
     this.#bytes = bytes
   }
 
-  /** Loads what earlier attempts have stored. */
+  /**
+   * Loads the parts that earlier attempts have stored. It stops at the first part that is
+   * unreadable or does not fit the file, and deletes that part.
+   */
   async resume(): Promise<void> {
     const { rows, cache, isOnDisk } = this.#dependencies
     for (let name = this.#nameAt(0); rows.get(name); name = this.#nameAt(this.offset)) {

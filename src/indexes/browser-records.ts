@@ -22,9 +22,11 @@ export function browserRecords(location: string): IndexRecords {
   let connection: Promise<IDBDatabase | undefined> | undefined
   let isClosed = false
   /**
-   * Only a write creates the database, so it never exists before the peer's own. A connection that
-   * was closed is not replaced: if Ada signs out in another tab, this tab must not create her
-   * indexes anew.
+   * Returns the connection, or `undefined` if there is no database. Only a write passes
+   * `mayCreate`, so the database of the indexes never exists before that of the peer's storage.
+   *
+   * A connection that was closed is not replaced. If Ada signs out in another tab, that tab deletes
+   * the database, and this tab must not create her indexes anew.
    */
   const connect = (mayCreate: boolean): Promise<IDBDatabase | undefined> =>
     (connection = Promise.resolve(connection).then(async database => {

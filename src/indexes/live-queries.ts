@@ -2,8 +2,9 @@
  * Turns a query of an index into a live value. While it has a subscriber, one loop runs the query,
  * shows the result if it differs, and sleeps until the index changes or an entry expires.
  *
- * An index is *whole* once it has been through its entire list, and *settled* while it has all that
- * the device can know (`running-index.ts`).
+ * An index is *whole* once it has been through its entire list, perhaps in an earlier visit. It is
+ * *settled* while it has all that the device can know, including the device's unsent edits
+ * (`running-index.ts`).
  */
 import { isStoreError } from '../dynamo/core/errors.ts'
 import type { Known } from '../store/api/collections.ts'

@@ -14,9 +14,15 @@ import { digestBytes } from './listing.ts'
 
 export interface SegmentHeader {
   readonly number: number
-  /** The digest of the listing that the writer has merged: the condition of the compare-and-swap. */
+  /**
+   * The digest of the listing as the writer has read it. An append is a compare-and-swap: the relay
+   * stores the segment only if its listing still has this digest.
+   */
   readonly previousDigest: string
-  /** The digest of that listing without the replaced segments. */
+  /**
+   * The digest of that listing without the segments in `replaces`. A reader compares it with the
+   * names that precede this segment, and so notices if the relay has left one out.
+   */
   readonly keptDigest: string
   /** The numbers of the segments that the relay deletes. */
   readonly replaces: readonly number[]

@@ -57,6 +57,8 @@ export function s3Objects(s3: S3Bucket, location: string, remedies: Remedies): B
     create: (name, bytes) => s3.put(name, bytes, { 'if-none-match': '*' }).catch(explain),
     replace: async (name, bytes) => {
       if (await s3.put(name, bytes).catch(explain)) return
+      // `put` returns false for status 412, a failed condition. This request has no condition, so
+      // that answer is an error.
       explain(unexpected({ method: 'PUT', status: 412, text: '' }))
     },
     read: name => s3.whole(name).catch(explain),

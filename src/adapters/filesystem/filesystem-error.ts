@@ -44,8 +44,8 @@ export function filesystemError(
     return lockedError(folder, 'this or another process has it open', error)
   if (code === 'LEVEL_CORRUPTION') return damaged(action, folder, error)
   const errno = errnoOf(root)
-  // Windows lets nobody else read or link the files of an open database, so the lock is never
-  // reached.
+  // On Windows, the files of a database that another process has open cannot be read or linked. So
+  // the opening fails with `EBUSY` before it gets as far as LevelDB's lock.
   if (errno === 'EBUSY' && OPENING.has(action))
     return lockedError(folder, 'another process has its files open', error)
   const details = { folder, action, errno, engineCode: code }
@@ -76,7 +76,7 @@ export async function unlessMissing<Value>(action: Promise<Value>): Promise<Valu
   }
 }
 
-/** The engine wraps what really happened in `cause`. */
+/** LevelDB's library wraps the original error in `cause`, so this follows that chain. */
 function rootCause(error: unknown): unknown {
   let root = error
   for (let depth = 0; depth < 8 && root instanceof Error && root.cause !== undefined; depth++)

@@ -1,6 +1,6 @@
 /**
- * The check of signatures through OpenSSL, about fifteen times as fast as in JavaScript: a peer
- * that starts checks a record of every member.
+ * Verifies signatures with OpenSSL, which is about fifteen times as fast as JavaScript. The speed
+ * matters when a peer starts, because it then verifies a signed record of every member.
  *
  * All peers must agree on which signatures are valid, or their views would differ for ever. So a
  * signature that OpenSSL rejects is checked again by the JavaScript verifier that browsers use.

@@ -1,6 +1,6 @@
 /**
- * Opens, creates and deletes databases, with `idb`. The version of a storage's database is the
- * label of its format (`dynamo/core/stored-format.ts`).
+ * Opens, creates and deletes databases, with `idb`. A storage's database has the number of its data
+ * format as its IndexedDB version (`dynamo/core/stored-format.ts`).
  */
 import { deleteDB, openDB, unwrap, wrap, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -56,6 +56,8 @@ export async function connect(
         isGone = !mayCreate
         if (isGone) return transaction.abort()
         if (oldVersion === 0) for (const store of STORES) database.createObjectStore(store)
+        // `needs` names the oldest release that can read this format. A still older release, which
+        // cannot open the database, quotes it in its error (`versionError`).
         void unwatched(transaction.objectStore('meta').put(readableSince, 'needs'))
       },
       blocking: onLost,
@@ -66,7 +68,8 @@ export async function connect(
     if (isGone) throw evictedError(name)
     if (error instanceof DOMException && error.name === 'VersionError')
       throw await versionError(name)
-    // The browser aborts a reconnection while it clears the site's data.
+    // The browser aborts a reconnection while it clears the site's data. That error is passed on as
+    // a lost connection, and not reported as a browser without IndexedDB.
     throw !mayCreate && isConnectionLost(error) ? error : unavailableError(name, error)
   }
 }
@@ -122,8 +125,8 @@ export async function writing<Result>(
 }
 
 /**
- * Closes the connection and deletes its database. A tab that hangs with it open delays that as long
- * as it hangs, which is not awaited.
+ * Closes the connection and deletes its database. A frozen tab that has the database open blocks
+ * the deletion, so this waits for at most `DELETE_WAIT_MS`.
  */
 export async function deleteDatabase(
   connection: Pick<IDBPDatabase, 'name' | 'close'>

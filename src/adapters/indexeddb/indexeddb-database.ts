@@ -3,7 +3,8 @@
  * read, commit and erase.
  *
  * A commit appends its small rows to a write-ahead log, and checkpoints later move them into
- * *pages* of sorted rows. A large row has a record of its own (`stored-rows.ts`).
+ * *pages* of sorted rows. A *record* in this file is one item of an IndexedDB object store. A large
+ * row has a record of its own (`stored-rows.ts`).
  *
  * - An *opener* is a tab's use of the storage from `open` to `close`.
  * - Its *epoch* is a fencing token: a number that each new opener raises. Say that Ada's first tab
@@ -46,9 +47,8 @@ import { readScanChunk, type ScanChunk, type ChunkRequest } from './scan-chunks.
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /**
- * So many earlier epochs are kept as keys that make their openers' commits fail ({@link
- * passFence}). An even older opener still gets no acknowledgement, because each commit also reads
- * the epoch.
+ * How many earlier epochs are kept as keys, which make their openers' commits fail (`passFence`).
+ * An even older opener still gets no acknowledgement, because each commit also reads the epoch.
  */
 const FENCES_MAX = 1024
 
@@ -204,7 +204,7 @@ export class IndexedDbDatabase {
 
   /**
    * Deletes the database, unless a later opener has taken over. A tab that hangs with an open
-   * connection delays the deletion for as long as it hangs, so the contents go first.
+   * connection delays the deletion for as long as it hangs, so the object stores are emptied first.
    */
   async erase(): Promise<void> {
     let deleted: Promise<void> | undefined
@@ -212,7 +212,8 @@ export class IndexedDbDatabase {
       const epoch: unknown = await transaction.objectStore('meta').get('epoch')
       if (epoch !== this.epoch) throw this.#fencedError(epoch === undefined)
       const cleared = STORES.map(store => transaction.objectStore(store).clear())
-      // Asked for in the task of the check, so that a later opener queues behind it.
+      // The deletion is requested in the same task as the check of the epoch. So a tab that opens
+      // the database after the check has to wait until it is deleted.
       deleted = unwatched(deleteDatabase(this.#wrapped))
       await Promise.all(cleared)
     })

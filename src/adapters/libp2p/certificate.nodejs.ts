@@ -2,9 +2,10 @@
  * The certificate of a peer that listens by webrtc-direct. Its hash is part of the address, so it
  * must be the same after a restart.
  *
- * It is therefore derived from the peer's seed, byte for byte: ECDSA signatures by RFC 6979 take no
- * randomness. WebRTC checks nothing but the hash, so the names and dates mean nothing. Libraries
- * for X.509 sign with WebCrypto, whose signatures differ each time.
+ * The certificate is therefore derived from the peer's secret seed, byte for byte. That includes
+ * its signature, since ECDSA by RFC 6979 takes no randomness. This file encodes the certificate
+ * itself, because libraries for X.509 sign with WebCrypto, whose signatures differ each time.
+ * WebRTC checks nothing but the hash, so the names and dates in the certificate mean nothing.
  */
 import { createPrivateKey, createPublicKey, hkdfSync } from 'node:crypto'
 import { p256 } from '@noble/curves/nist.js'

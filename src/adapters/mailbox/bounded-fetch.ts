@@ -49,7 +49,10 @@ const bytesPerMsMin = 1
  */
 const keepaliveBytesMax = 32 * 1024
 
-/** Resolves with `'stalled'` if a deadline has passed. Otherwise it rejects as `fetch` does. */
+/**
+ * Resolves to the answer, or to `'stalled'` if a deadline has passed. Any other failure rejects, as
+ * in `fetch`.
+ */
 export async function boundedFetch(
   request: BoundedRequest,
   clock: Clock
@@ -65,7 +68,7 @@ export async function boundedFetch(
     cancelDeadline = clock.schedule(ms, abort)
   }
   // Until the server reports an upload's progress, the whole upload gets the time of the slowest
-  // link.
+  // link. Each report (`moved`) then renews the deadline for the bytes that are left.
   resetDeadline(silenceMsMax + bodyBytes / bytesPerMsMin)
   const moved = (bytes: number): void =>
     resetDeadline(2 * silenceMsMax + (bodyBytes - bytes) / bytesPerMsMin)

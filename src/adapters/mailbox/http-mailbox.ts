@@ -23,8 +23,8 @@ const refusalBytesMax = 2048
 const listingBytesMax = 64 * mailboxSegmentsMax
 /**
  * Requests for segments up to this size are hedged: a second one is sent if the first is slow
- * (`hedge.ts`). Such a segment crosses 64 kbit/s in a second, and the relay stores a repeated one
- * only once.
+ * (`hedge.ts`). The repetition costs little: such a segment takes only a second even at 64 kbit/s,
+ * and the relay stores it only once.
  */
 const hedgedBytesMax = 8192
 /**
@@ -195,8 +195,9 @@ function foreignProblem(status: number): string {
 
 /**
  * Explains a request that has failed without an answer. To a web page, an answer without CORS
- * headers looks like a broken network. A proxy's 413 has none, and nor has the 404 of a relay
- * without mailboxes. But any page may read a relay's `/health`, so that tells these cases apart.
+ * headers looks like a broken network. Two answers lack those headers: a proxy's 413 for a large
+ * upload, and the 404 of a relay without mailboxes. Any page may read a relay's `/health`, so this
+ * function asks there to tell the three cases apart.
  */
 async function diagnose(
   relay: string,

@@ -105,6 +105,7 @@ export interface Found {
   readonly gap: string | undefined
 }
 
+/** An action or job of the app that keeps failing. The operator can `retry` or `abandon` it. */
 export interface Stuck {
   readonly id: string
   readonly kind?: string

@@ -1,6 +1,6 @@
 /**
- * The tokens of `--http-token-file`. The file is read like that of a secret: one token a line,
- * between comments.
+ * Reads and checks the bearer tokens of `--http-token-file`, with which HTTP clients authenticate.
+ * The file has the format of a file of secrets: one token a line, and it may have comments.
  */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -10,8 +10,8 @@ import { readPrivateFile } from '../access/secrets.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /**
- * What follows `Bearer` in a header. Clients do not agree on how to send other characters than
- * these.
+ * A token must be printable ASCII without spaces, because HTTP clients do not agree on how to send
+ * other characters in a header.
  */
 const SENDABLE = /^[!-~]+$/
 

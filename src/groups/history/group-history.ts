@@ -92,9 +92,10 @@ export class GroupHistory implements GroupHistoryCalls {
   }
 
   /**
-   * Returns the peer's reader and recorder. Only a use of the history fails for a foreign peer, and
-   * `keep` does not: an app's `needed` function may call `keep` on a copy of a group, just to read
-   * its entries.
+   * Returns the peer's reader and recorder, and throws for a peer that was not passed to `started`.
+   * `keep` itself does not call this, so it works with such a peer, and only a write or a query
+   * fails. That is because the app's function `needed`, which lists the files in use, may call
+   * `keep` on a copy of a group just to read its entries.
    */
   #historyOf({ peer }: RecordedList): PeerHistory {
     const history = this.#peers.get(peer)

@@ -92,6 +92,8 @@ async function wasUndone(reader: Reader, list: RecordedList, deleted: Verified):
   let isAddedLater = false
   for await (const { id, body } of reader.records(list, range, scan, 1)) {
     if (body.type === 'added' && id > deleted.id) isAddedLater = true
+    // The records come newest first. If the read reaches the delete without having met an add, the
+    // entry has not come back. Otherwise it goes on, to count all adds and deletes.
     if ((id <= deleted.id && !isAddedLater) || scan.items > undoRecordsMax) return false
     addsMinusDeletes += Number(body.type === 'added') - Number(body.type === 'deleted')
   }

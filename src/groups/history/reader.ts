@@ -74,8 +74,9 @@ export class Reader {
     expected: number
   ): AsyncGenerator<Verified> {
     const { recordList, prefix } = scan
-    // Records older than `keepMs` have expired. Ben could write one of Ada's again, with her valid
-    // signature, so the read does not go back that far.
+    // Records older than `keepMs` have expired. Ben could keep a copy of an expired record of
+    // Ada's, and store it again. Her signature would still be valid, so the read leaves such old
+    // records out by the time in their ids.
     const from = prefix + timePrefixOf(list.nowMs - list.keepMs)
     let to: string | Uint8Array | undefined = endOf(prefix)
     let limit = Math.min(expected, pageItemsMax)

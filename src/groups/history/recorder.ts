@@ -131,10 +131,12 @@ export class Recorder {
 
   /**
    * Records one write that is a *part* of a batch or of `clear`. Unlike `record`, this does not run
-   * the write. The caller makes it, passes the entry's old siblings and its new value to the
-   * returned `observe`, and reports a failure to the app. `outcome` settles when the whole batch
-   * has. The record of an edit is stored only after that, once the semaphore `#parts` has a free
-   * slot.
+   * the write. The caller makes the write, passes the entry's old siblings and its new value to the
+   * returned `observe`, and reports a failure to the app.
+   *
+   * `outcome` is the promise of the whole batch, and stands in for the write in a call of `record`.
+   * So the record of an edit is stored only after the batch has succeeded, and once the semaphore
+   * `#parts` has a free slot.
    */
   recordPart(list: RecordedList, id: string, outcome: Promise<unknown>): Recording {
     let observeWrite: Recording['observe'] | undefined
@@ -171,7 +173,8 @@ export class Recorder {
   }
 
   /**
-   * Compares the stored siblings with the value to be written. Is `undefined` if they are equal.
+   * Compares the stored siblings with the value to be written. Returns the change, or `undefined`
+   * if they are equal.
    */
   #changeOf(
     list: RecordedList,
@@ -295,9 +298,9 @@ export class Recorder {
 }
 
 /**
- * The entry's CRDT state as text, for the record of its delete. If the siblings cannot be merged,
- * the readable ones are: an unreadable sibling must neither keep the others out of the bin, nor
- * make the delete fail.
+ * The entry's CRDT state as text, for the record of its delete. It is the merge of all siblings or,
+ * if that fails, of the readable ones. An unreadable sibling must neither keep the others out of
+ * the bin, nor make the delete fail.
  */
 function stateOf(
   list: RecordedList,

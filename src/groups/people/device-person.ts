@@ -12,8 +12,8 @@
  * | claim   | A guest's use of an invitation, which admits one person.                    | `invitations/` |
  * | lockout | The replacement of a person's keys after she has lost a device.             | `lockouts/`    |
  *
- * The `host` is the platform: its storage, its relays, and `during`, which runs a group's peer for
- * the time of a callback.
+ * In this folder, `host` is not a peer but the platform: its storage, its relays, and the method
+ * `during`, which runs a group's peer for the time of a callback.
  *
  * A group *has roles* once its roster has format 2. Before that it has one owner, and only members
  * besides her. A person has a key pair in each group, whose public half is her id there.
@@ -426,9 +426,9 @@ export class DevicePerson {
       (message: string) =>
       (error: unknown): void =>
         host.warn(message, error)
-    // If a roster gives the group a new link, `during` starts a peer for that link, and keeps it
-    // running until the new link's mailbox has the data. The peer of the old link does not go on
-    // under that link.
+    // A peer serves only the link that it was started with. So if a roster gives the group a new
+    // link, `during` starts another peer for it, and keeps that one running until the new link's
+    // mailbox has the data.
     gate
       .watch(stopped.signal)
       .then(hasMoved => hasMoved && host.during(group.id, next => hasUploaded(host, next)))
@@ -437,8 +437,9 @@ export class DevicePerson {
       dropArrivedEditsWhenSynced(host, group.id, peer).catch(
         warning('unsent edits are not checked')
       )
-    // An owner's change, such as a removal, runs a peer of its own, and may be the caller here.
-    // That change does the owner's work and the cleanup by itself, so both are skipped below.
+    // An owner's change, such as a removal, starts the group's peer too, so `peer` may be running
+    // for such a change. That change does the owner's work and the cleanup by itself, so both are
+    // skipped below.
     const isChanging = this.#changes.pending(group.id) > 0
     const afterCheck = async (): Promise<void> => {
       if (stopped.signal.aborted) return

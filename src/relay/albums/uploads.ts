@@ -3,8 +3,9 @@
  * album's mutex. `upload-parts.ts` stores the bytes.
  *
  * The album's *record* has an entry for each file and each unfinished upload (`record.ts`). A
- * *marked* file is one that no member needs any more, and that waits for its deletion. A file's
- * name has its hash and size. A *stamp* is the unique id under which an upload's bytes are stored.
+ * *marked* file is one that no member needs any more, and that waits for its deletion. A *listed*
+ * file is one that members can download, marked or not. A file's name has its hash and size. A
+ * *stamp* is the unique id under which an upload's bytes are stored.
  */
 import { bytesOfName, type UploadState } from '../../relay-formats/album.ts'
 import type { AlbumHost } from './host.ts'
@@ -67,7 +68,8 @@ export class Uploads {
     await this.#stored.sweepAfterFailure()
     const record = await this.#record()
     const file = record.files.get(name)
-    // The album has the bytes already, so the upload only revives a marked or deleted file.
+    // The album has the bytes already, so the upload only clears the file's mark, or lists it
+    // again. A deleted file keeps its entry and its bytes while another album may still read them.
     if (file !== undefined) {
       if (!isListed(file)) this.#checkQuota(record, name)
       if (!isUnmarked(file))
@@ -98,8 +100,8 @@ export class Uploads {
   }
 
   /**
-   * Begins an upload. The record is committed before any bytes are stored, so that the quotas and a
-   * sweep know of each byte in the bucket.
+   * Begins an upload. The record is committed before any bytes are stored, so that the quotas and
+   * the garbage collection know of each byte in the bucket.
    */
   async #begin(name: string, writer: string): Promise<UploadEntry> {
     const { hasMailbox, fence, clock } = this.#host

@@ -1,4 +1,7 @@
-/** `startRelay`: hands the WebSockets of an HTTP server to a router, and starts the mailboxes. */
+/**
+ * Starts a relay on Node.js. The WebSockets of its HTTP server go either to the `Router`, which
+ * introduces peers and forwards their traffic, or to the mailboxes, which store groups' edits.
+ */
 import { once } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -133,7 +136,8 @@ function upgradeListener(
     const urlWithoutTopic = request.url?.replace(/\?topic=\w+$/, '')
     const belongsToApp = server !== undefined && urlWithoutTopic !== `${path}/`
     if (belongsToApp) {
-      // Node.js closes an unwanted upgrade only while nobody listens for upgrades.
+      // Node.js closes an unwanted upgrade only while nobody listens for upgrades. If the relay is
+      // the only listener, the app will not handle this socket, so the relay must close it.
       if (server.listenerCount('upgrade') === 1) socket.destroy()
       return
     }

@@ -33,9 +33,10 @@ export class Topics {
    * Finds the registration of `peer` in a topic of `asker`. If there are several, it prefers the
    * one with the asker's relay URL, because another may be an impostor's.
    *
-   * Say that Ben also connects to Eve's relay. Eve can pass this relay's challenge on to him, and
-   * register here in his name with his answer. But Ben signs the URL that he has dialled, so her
-   * registration has the URL of her own relay.
+   * To register, a peer signs the relay's random *challenge*. Say that Ben also connects to Eve's
+   * relay. Eve can pass this relay's challenge on to him, and register here in his name with his
+   * answer. But Ben signs the URL that he has dialled, so her registration has the URL of her own
+   * relay.
    */
   find(asker: Registrant, peer: PeerId): Registrant | undefined {
     const found = this.#sharingTopic(asker).filter(other => other.peer === peer && other !== asker)
@@ -61,7 +62,10 @@ export class Topics {
     this.addUnannounced(newcomer)
   }
 
-  /** Adds a peer that the others know already, after the host has woken from hibernation. */
+  /**
+   * Adds a peer that the others know already, when a Durable Object on Cloudflare wakes from
+   * hibernation and rebuilds its memory.
+   */
   addUnannounced(registrant: Registrant): void {
     for (const topic of registrant.vouchers.keys()) this.#byTopic.add(topic, registrant)
     this.#byAddress.add(registrant.connection.address, registrant)

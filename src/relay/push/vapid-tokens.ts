@@ -25,7 +25,8 @@ export class VapidTokens {
   async headerFor(subscription: Subscription, contact: string): Promise<string> {
     const { endpoint, p256dh, auth, vapidPublicKey, vapidPrivateKey } = subscription
     const vapid = { subject: contact, publicKey: vapidPublicKey, privateKey: vapidPrivateKey }
-    // The private key is part of the name, so that knowing a public key gets nobody its token.
+    // The cache key includes the private key. Otherwise Ben could register a subscription with
+    // Ada's public key and a made-up private key, and the relay would use her cached token for it.
     const name = JSON.stringify([new URL(endpoint).origin, vapid])
     const wallMs = this.#clock.wallMs()
     const known = this.#tokens.get(name)

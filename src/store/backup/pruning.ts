@@ -1,8 +1,8 @@
 /**
- * Enforces the retention of the continuous backup: deletes the snapshots and segments that no
- * restore point within it needs. A *stream* is one server's log of segments, and its *spans* are
- * the bucket's objects that hold them (`format.ts`). A stream is *retired* once no restore of the
- * present needs it.
+ * Enforces the *retention* of the continuous backup, which is how far back a restore can go. It
+ * deletes the snapshots and segments that no restore to a time in that period needs. A *stream* is
+ * one server's log of segments, and its *spans* are the bucket's objects that hold them
+ * (`format.ts`). A stream is *retired* once no restore of the present needs it.
  *
  * A span has the segments `first` to `last`. A snapshot's data is in *blocks*, and a restore
  * replays the segments after its number `from`. `atMs` is a time by the machine's clock, and
@@ -39,8 +39,9 @@ export function cutoffOf(
   retentionMs: number
 ): Cutoff {
   const bucketNowMs = spans.at(-1)?.storedAtMs ?? 0
-  // This finds the last span before a leap: the next span was stored within the last day, and over
-  // a day later than its number of segments explains.
+  // This finds the last span before a leap of the last day. A running server sends a segment at
+  // least every `takeoverMs`, so the next span's number of segments bounds how much later it should
+  // have been stored. If it is over a day later than that, there was a leap.
   const beforeLeap = spans.findLast(({ storedAtMs }, at) => {
     const next = spans[at + 1]
     if (next === undefined || Math.abs(bucketNowMs - next.storedAtMs) > dayMs) return false
@@ -65,7 +66,9 @@ export async function pruneOwn(
   // Segment 1 stays for as long as the first snapshot does. It shows a restore that the stream
   // began there, and that nothing earlier has been pruned.
   const isUnpruned = oldest === snapshots[0] && spans[0]?.first === 1
-  // An object is needless if that snapshot, or a merged object before it, has all its segments.
+  // A span is needless if the snapshot `oldest` has all its segments. Spans can also overlap,
+  // because small ones are merged into larger ones, so a span is needless too if an earlier span of
+  // the list reaches as far.
   let reached = isUnpruned ? 0 : oldest.from
   const needless = spans.filter(({ last }) => {
     const isCovered = last <= reached

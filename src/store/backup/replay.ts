@@ -141,6 +141,8 @@ export class Replay {
    * and sent no segment.
    */
   #reportSilence(next: Segment, wantedMs: number): void {
+    // The mark `'stopped'` is a clean stop. `'late'` says that the server has run without the
+    // bucket before that segment.
     const { atMs, mark } = this.reached ?? { ...this.#snapshot, mark: undefined }
     // A running server sends several heartbeats within each `takeoverMs`.
     const missedHeartbeats = mark !== 'stopped' && wantedMs - atMs > next.takeoverMs
@@ -160,6 +162,8 @@ export class Replay {
   #continuesData({ mark, atMs }: Segment): boolean {
     const { gap } = this.#options
     const before = this.reached ?? { ...this.#snapshot, mark: undefined }
+    // `'resumed'` marks a server that has started again, or has dropped unsent rows. Unless it had
+    // stopped cleanly, its last commits may be in no segment.
     const followsCrash = mark === 'resumed' && before.mark !== 'stopped'
     if (mark === 'replaced')
       gap(

@@ -37,7 +37,9 @@ export class RestorePoint {
   readonly atMs: number
   /** The oldest restore point that the bucket has. */
   readonly oldestMs: number
+  /** `'chosen'` if the caller has asked for a certain time, and otherwise the same as `ends`. */
   readonly origin: Origin
+  /** The number of the last segment of each stream. */
   readonly ends: StreamEnds
   /**
    * The rows of files, by their keys. This map and `copies` are complete once the blocks have been
@@ -86,8 +88,9 @@ export class RestorePoint {
   }
 
   /**
-   * What `markRestored` records, once the blocks have been read. Writes after `backupAtMs` may be
-   * lost, so devices check what they have written since then.
+   * What a server stores about this restore (`markRestored`). Read it only after the blocks, since
+   * reading those can reveal a gap. Writes after `backupAtMs` may be lost, so devices check what
+   * they have written since then.
    */
   get mark(): RestoredBackup {
     const times = this.#replays.flatMap(({ reached, gapAtMs }) => [reached?.atMs ?? 0, gapAtMs])
@@ -226,7 +229,7 @@ function entriesOf(replay: Replay, key: Uint8Array, stored: StoredRecord): reado
 
 /**
  * Prepares the replay of a stream. Returns `undefined` if the stream had not begun at the wanted
- * time, or had been retired.
+ * time, or had been *retired*, which means that it was given up and restores ignore it.
  */
 async function replayOf(
   options: RestoreOptions,
@@ -235,7 +238,8 @@ async function replayOf(
   const { sealed, atMs = Infinity, gap } = options
   const head = await sealed.lastHead(stream)
   if (head?.mark === 'retired' && head.atMs <= atMs) return undefined
-  // After a start with a clock that was behind, a later snapshot has an earlier time.
+  // Snapshots are listed in the order of their making. If the server has restarted with a clock
+  // that was behind, that is not the order of their times, so a search by time sorts them.
   const snapshots =
     atMs === Infinity
       ? stream.snapshots
@@ -246,7 +250,9 @@ async function replayOf(
     await replay.readSegments()
     return replay
   }
-  // No snapshot is old enough. That is harmless if the stream began later, but not if it was pruned.
+  // No snapshot is old enough. That is harmless if the stream began later, but not if its old
+  // snapshots were deleted (*pruned*). A stream with no snapshot at all is damaged, unless its last
+  // segment says that it never had one (`hasBase`).
   if (stream.snapshots.length > 0) {
     if (isPruned(stream)) throw tooEarlyError(options, [stream])
   } else if (head?.hasBase === false)

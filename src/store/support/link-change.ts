@@ -2,9 +2,9 @@
  * The private options by which a group's peer keeps its storage when the group's invite link is
  * replaced (`store/peer/left-links.ts`).
  *
- * Their keys are symbols that the package does not export, because they must never be filled from a
- * link. Ben could forge a link that claims to replace Ada's, and her peer would open her storage
- * under his secret.
+ * Their keys are symbols that the package does not export, so that nothing which is parsed from a
+ * link can ever set these options. Otherwise Ben could forge a link that claims to replace Ada's.
+ * If she opened it, her peer would take her group's storage into a cluster whose secret Ben has.
  */
 
 /**

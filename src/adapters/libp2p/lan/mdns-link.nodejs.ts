@@ -1,5 +1,5 @@
 /**
- * `@libp2p/mdns` on one network interface.
+ * Finds the cluster's peers on a LAN, by running `@libp2p/mdns` on one network interface.
  *
  * The library's own socket sends by the default route. A LAN without an uplink may have no such
  * route, and on a machine with a modem it leads away from the LAN. The library has no option for
@@ -29,6 +29,7 @@ interface MdnsService {
 export interface MdnsLinkOptions {
   /** The interface's address with the length of its prefix, such as `192.168.1.20/24`. */
   readonly cidr: string
+  /** The DNS-SD service names under which the cluster's peers look for each other. */
   readonly tags: readonly string[]
   readonly clock: Clock
   /** What this peer listens on, each with its peer id. */
@@ -61,7 +62,10 @@ export class MdnsLink {
     for (const [tag, service] of services) this.#attach(tag, service)
   }
 
-  /** This peer hears its own query too, and its answer announces it to the others. */
+  /**
+   * Asks who is on the LAN. This peer hears its own query too, and answers it, which announces it
+   * to the others.
+   */
   query(): void {
     for (const name of this.#options.tags)
       this.#socket.query({ questions: [{ name, type: 'PTR' }] }, error => {

@@ -2,8 +2,10 @@
  * Make before break: a second WebSocket to a relay whose first one has stalled.
  *
  * Silence alone cannot tell a dead path from a slow one. But a slow link or a busy relay delays the
- * new socket too. So the first socket is given up only if it stays silent for twice as long as the
- * spare has needed to connect. Until then the spare does not register, and disturbs nothing.
+ * second socket, the *spare*, too. So the spare measures how long it takes until the relay's first
+ * message (the *challenge*) arrives, and then waits that long again, within `graceMs`. Only if the
+ * first socket is still silent is it given up. Until then the spare does not register with the
+ * relay, and disturbs nothing.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { EarlyDial } from '../early-dial.ts'

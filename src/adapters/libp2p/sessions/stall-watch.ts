@@ -17,9 +17,12 @@ const pingAfterMs = 750
 export interface StallWatchOptions {
   readonly clock: Clock
   ping(): void
-  /** How long the answer to that ping may take, and then the time between the calls of `stalled`. */
+  /**
+   * How long to wait before `stalled` is called. `isStalled` is false for the first wait, which
+   * follows the ping, and true for the waits between the repeated calls.
+   */
   answerTimeoutMs(isStalled: boolean): number
-  /** Called after that time, and again until something arrives. */
+  /** Called when the pong is overdue, and then repeatedly until something arrives. */
   stalled(): void
 }
 

@@ -1,11 +1,14 @@
 /**
- * Schedules the paced lanes of one peer (`paced-window.ts`), which share its uplink. Even one
- * packet for each of ten peers queues for 1.5 s at 64 kbit/s, which WebRTC takes for a loss. So a
- * lane whose window is a single packet needs a *turn*, of which there are only a few at a time. A
- * lane with a larger window has met no queue, and waits for nobody.
+ * Keeps the connections of one peer from overloading the uplink that they share. A *lane* is a
+ * stream of messages to one other peer, and its *window* is how much it may have in flight
+ * (`paced-window.ts`).
  *
- * A *lane* is a stream of messages to one other peer, and its *window* is how much it may have in
- * flight. Every ten seconds, no turn is given until all have ended, which *drains* the link.
+ * On a slow link, even the smallest window is too much. One packet for each of ten peers queues for
+ * 1.5 s at 64 kbit/s, and WebRTC takes that delay for a loss. So a lane whose window is a single
+ * packet needs a *turn* to send, and there are only a few turns at a time. A lane with a larger
+ * window has met no queue, and waits for nobody.
+ *
+ * Every ten seconds, no new turn is given until all turns have ended. That *drains* the link.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 

@@ -38,7 +38,8 @@ const cancelWaitMs = 2000
 /** The largest answer that is accepted. It exceeds the largest record that peers exchange. */
 const answerBytesMax: number = 4 + headBytesMax + readBytesMax
 /**
- * How long a peer may be silent beyond the request's timeout: longer than the largest plan takes.
+ * How long a peer may be silent beyond the request's timeout. It must leave time for the call
+ * `plan`, which works out a change of the cluster's members.
  */
 export const silenceMsDefault: number = 60_000
 /** The longest line of a streamed answer. It exceeds the largest item in base64. */
@@ -98,7 +99,7 @@ export async function* callLines(
   response.setEncoding('utf8')
   try {
     for await (const part of response as AsyncIterable<string>) {
-      // Only the new part is searched, because a long line comes in many.
+      // Only the new part is searched, because a long line arrives in many parts.
       const [rest = '', ...later] = part.split('\n')
       const lines = [pending + rest, ...later]
       pending = lines.pop() ?? ''

@@ -3,9 +3,9 @@
  * still has that data, and must not bring it back.
  *
  * `dynamesh erase` leaves a *lockout* for each user, which is a key whose value says what was
- * erased. Its `private` lists her private collections that were erased. Its `entries` is true if
- * her *own entries* were erased too, which are those in shared collections whose ids name her as
- * their author.
+ * erased. The value's field `private` lists her private collections that were erased. The field
+ * `entries` is true if her *own entries* were erased too, which are those in shared collections
+ * whose ids name her as their author.
  */
 import { nameOf, userOf } from '../../../files/reference.ts'
 import { authorOf } from '../../../app/model/ids.ts'
@@ -69,8 +69,8 @@ export class ErasedUsers {
   }
 
   /**
-   * True if an erasure has covered the file. Without `--entries`, a user's files have stayed with
-   * the entries that name them.
+   * True if an erasure has covered the file. `dynamesh erase` erases a user's files only with the
+   * flag `--entries`. Without that flag her entries stay, and so do the files that they refer to.
    */
   async hadFile(path: string): Promise<boolean> {
     const user = nameOf(userOf(path))

@@ -37,8 +37,9 @@ export function lanHosts(interfaces = networkInterfaces()): readonly string[] {
 }
 
 /**
- * A page sends a hash of the secret (`web/model/served.ts`), so that the secret itself is in no
- * request and no response.
+ * True if the header `Authorization` proves that the page knows `secret`, which is part of the link
+ * that the demo has printed. The page sends only a hash (`web/model/served.ts`), so that the secret
+ * itself is in no request and no response.
  */
 export function provesSecret(authorization: string | undefined, secret: string): boolean {
   const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest()

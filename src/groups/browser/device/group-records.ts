@@ -125,10 +125,11 @@ export class GroupRecords {
   }
 
   /**
-   * Writes a record back unchanged, but in today's stored form. That matters for a move that
-   * release 0.9.0 has left half done: reading converts its `movingFrom` (`groupFrom`), and an
-   * ordinary write does not store that conversion (`movingFromOnDisk`). The copy of the array below
-   * makes this write store it, so this tab takes the move over.
+   * Writes a record back unchanged, but in today's stored form, so that this tab takes over a move
+   * that release 0.9.0 has left half done. Reading converts the `movingFrom` of such a record in
+   * memory (`groupFrom`). An ordinary write puts the old form back, which it finds by the identity
+   * of the array (`movingFromOnDisk`). This method copies the array, so the converted form is
+   * stored.
    *
    * Call it only under the group's lock for moves, so that no other tab is in the middle of one.
    */

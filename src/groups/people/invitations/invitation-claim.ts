@@ -58,6 +58,8 @@ export async function acceptInvitation(
   host: PeopleHost,
   { secret, relay }: InvitationFields
 ): Promise<string> {
+  // `guest` is not Ben's own key. It is the invitation's key pair, which is derived from the secret
+  // in the link, and its id is the invitation's id.
   const { guest, access } = secretsOf(secret)
   const register = new InvitationRegister(host, { access, relay })
   const joined = (await host.groups.read()).find(group => hasJoinedBy(group, guest.id))

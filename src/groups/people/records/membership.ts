@@ -1,6 +1,7 @@
 /**
  * Reads and changes a group's `Membership`: what a device stores about its person's place in the
- * group (`host.ts`). Only `groupWithId` and `updateGroup` touch the storage. The rest is pure.
+ * group (`host.ts`). Only `groupWithId` and `updateGroup` touch the storage. The rest is pure. A
+ * *record* here is a `KnownGroup`, the device's stored entry for one group.
  *
  * A group moves from one invite *link* to the next, because its owner replaces the link in order to
  * remove somebody. A signed *roster* announces each new link. So a membership holds the person's
@@ -95,6 +96,7 @@ export function mergedKeys(kept: KeyState, other: KeyState): KeyState {
   const keys = unionExcept(retired, kept.keys, other.keys)
   const retiredOrInUse = [...retired, ...idsOf(keys)]
   const newKeys = unionExcept(retiredOrInUse, kept.lockout?.newKeys, other.lockout?.newKeys)
+  // *Strays* are further old keys that the thief may have, which the lockout replaces too.
   const strays = unionExcept(retiredOrInUse, kept.lockout?.strays, other.lockout?.strays)
   return {
     keys,

@@ -1,7 +1,7 @@
 /**
- * Stores one mailbox in SQLite. Rows are billed, so the listing is one row, and no table has an
- * index. The tables are made at the first write, so a client that reads mailboxes with invented ids
- * stores nothing.
+ * Stores one mailbox in SQLite. Cloudflare bills each row that is read or written, so all names of
+ * the mailbox's segments share one row, and no table has an index. The tables are made at the first
+ * write, so a client that reads mailboxes with invented ids stores nothing.
  *
  * A *mailbox* is a group's log of encrypted *segments*, and its *listing* is their names. The
  * *ledger* is the object that shares out the relay's space among all mailboxes.
@@ -28,6 +28,7 @@ export interface MailboxRecord {
 const format = 1
 /** A row has at most 2 MB, so a segment lies in chunks with consecutive keys. */
 const chunkBytes = 2 ** 20
+/** Segment number n has this many keys of the table `chunks` to itself, from n × 16 on. */
 const keysOfSegment = 16
 
 export class MailboxTables {

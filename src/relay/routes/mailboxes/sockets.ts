@@ -65,8 +65,8 @@ export class MailboxSockets {
 
   /**
    * Takes over a socket that is open already. On Cloudflare, an idle Durable Object drops its
-   * memory and keeps its sockets, and this runs when it wakes. The member has had her `hello` by
-   * then.
+   * memory and keeps its sockets, and this runs when it wakes. The relay has sent its first frame,
+   * `hello`, on this socket before, and does not repeat it.
    */
   restore(route: SocketRoute, socket: HostSocket, caller: Caller): SocketHandler | undefined {
     return this.#orRefuse(socket, () => this.#serve(route, socket, caller, 'greeted'))

@@ -25,7 +25,10 @@ export class AllParts {
   isVerified = false
   readonly #tabs: ReadonlySet<AskParts>
   readonly #clock: Clock
-  /** The tabs that have not answered their last question. They get no further one meanwhile. */
+  /**
+   * The tabs that were asked for a count and have not answered yet. They are not asked again
+   * meanwhile, and `erase` skips them.
+   */
   readonly #unresponsive = new Set<AskParts>()
   readonly #verifying = new Set<AskParts>()
 

@@ -44,8 +44,9 @@ type OfReplica = (run: Run) => AsyncIterable<BackupEntry | ExpiredCopy>
 
 /**
  * Yields the bytes of a backup: its head, the revocations and graves, the copies in blocks, and an
- * empty block that ends it. An expired copy is saved only as a grave. `isWhole` is false for a
- * member that may not have all of its group's data yet. The head then states no number of copies.
+ * empty block that ends it. A value whose time to live has run out is saved only as a grave.
+ * `isWhole` is false for a member that may not have all of its group's data yet. The head then
+ * states no number of copies.
  */
 export async function* exportBackup(
   run: Run,
@@ -130,8 +131,9 @@ async function* entriesOf(
 }
 
 /**
- * Lists the writes in the outbox. A key's entries are looked up only when it is exported, because a
- * later write may have replaced the entry that was there at the start.
+ * Lists the writes in the outbox. A write that was already delivered when the export began is left
+ * out. A key's entries are looked up only when it is exported, because a later write may have
+ * replaced the entry that was there at the start.
  */
 async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEntry> {
   const { entries } = outbox
@@ -144,9 +146,10 @@ async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEn
       .flatMap(name => entries.of(name))
       .filter(entry => !deliveredBefore.has(entry))
     const copies = unsent.map(entry => ({ key: entry.key, record: recordOf(run, entry) }))
-    // The outbox must have stored these dots before the backup contains them. Otherwise a reload
-    // would forget them, and later writes would not supersede the exported ones
-    // (`../outbox/backup-dots.ts`).
+    // `backedUp` has added the dots of the exported writes (see `recordOf`) to the contexts of
+    // their outbox entries. That must be on the disk before the backup contains the dots. Otherwise
+    // a reload would forget them, later writes would not supersede the exported ones, and an import
+    // would bring the old values back (`../outbox/backup-dots.ts`).
     await dotsStored
     for (const { key, record } of copies) yield* partsOf(run, key, record, 'unsent')
   }
@@ -192,8 +195,8 @@ export async function* partsOf(
 }
 
 /**
- * The blocks of a backup that hold no copies: the revocations, and then the graves. They come
- * first, so they count for all copies.
+ * The blocks of a backup that hold no copies: the revocations, and then the graves. They come first
+ * in the file, so that an import knows them before it reads any copy.
  */
 async function* stateBlocks(
   storage: Storage,

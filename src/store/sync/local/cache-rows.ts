@@ -21,10 +21,11 @@ export interface CacheRow {
 }
 
 /**
- * True if this copy in the replica must have been deleted, given that the owners answered at
- * `absentMs` that its key is absent. A read may learn of a delete long before the replica here
- * does, and after a reload the user would see the deleted item again. A write from shortly before
- * `absentMs` is not taken for deleted: it may just not have reached the owners yet.
+ * True if a record in this peer's own replica must have been deleted, given that the owners
+ * answered at `absentMs` that its key is absent. A read may learn of a delete long before the
+ * replica does. Without this check, a reload would show the replica's record, and so the deleted
+ * item, again. A write from shortly before `absentMs` is not taken for deleted: it may just not
+ * have reached the owners yet.
  */
 export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boolean {
   return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)

@@ -16,8 +16,9 @@
  * was sent without waiting in the outbox.
  *
  * The sender (`sender.ts`) calls this class, and so does `../requests/write.ts` after a direct
- * write. `#steps` is the rest of the outbox (`outbox-steps.ts`). An entry's `name` is its key as a
- * string. Its `seen` is its causal context, and `follows` has the request ids of the writes that it
+ * write. `#steps` gives access to the rest of the outbox (`outbox-steps.ts`), and has nothing to do
+ * with the *steps* of `isRetainedStep`, which are writes. An entry's `name` is its key as a string.
+ * Its `seen` is its causal context, and `follows` has the request ids of the writes that it
  * supersedes and that had no dot when it was made.
  */
 import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
@@ -96,8 +97,9 @@ export class Acknowledgements {
     const receipt = new Receipt(dot, stamp, writtenAt)
     receipt.isUnreadRepetition = isRepetition
     receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
-    // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
-    // Only with a caller's id can the first attempt have been another call.
+    // The owners knew the write, although this entry had not been sent before. If the caller has
+    // chosen the request id, an earlier call may have made the write, with another context. With a
+    // fresh id, it only means that two coordinators got this same attempt.
     if (isRepetition && !wasSent && entry.hasCallersRequestId)
       this.#adoptContextOfFirstAttempt(entry, first, receipt)
     const isFromOutbox = this.#steps.isDevice || entry.stage === 'waiting'
@@ -200,7 +202,10 @@ export class Acknowledgements {
     this.#removeExcessDelivered(entry)
   }
 
-  /** Owners keep at most `siblingsMax` siblings, so older delivered entries were superseded. */
+  /**
+   * Keeps only the newest `siblingsMax` delivered entries of a key. The owners keep no more
+   * siblings than that, so any older write has been superseded.
+   */
   #removeExcessDelivered(entry: OutboxEntry): void {
     const delivered = this.#steps.entries
       .of(entry.name)

@@ -1,8 +1,11 @@
 /**
- * Opens the *journal*: a device's log of its acknowledged dependent writes, such as an app's
- * actions (`dependent-writes.ts`). After the servers were restored from a backup, it tells which of
- * them to send again. The app layer implements it (`store/extension/policy.ts`), and this file
- * gives it access to the peer's storage.
+ * Opens the *journal*, a device's log of its acknowledged dependent writes. A *dependent write* is
+ * one that the outbox sends only after all earlier work, such as an app's action
+ * (`dependent-writes.ts`). If the servers are restored from a backup, they may lose such writes,
+ * and the journal tells the device which ones to send again.
+ *
+ * The app layer implements the journal (`store/extension/policy.ts`). This file only gives it
+ * access to the peer's storage.
  */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'

@@ -3,14 +3,17 @@
  * range has ended, and merges in the items that only this device has. `range-scan.ts` holds the
  * progress. If the owners do not answer, the state of that scan decides the result:
  *
- * - `unstarted`: the page comes from the local view. A call with an explicit quorum fails instead.
- * - `partial`: the items so far are the page, and the caller's next page resumes behind them.
+ * - `unstarted` (nothing is read yet): the page comes from the local view. A call with an explicit
+ *   quorum fails instead.
+ * - `partial` (some items are read): the items so far are the page, and the caller's next page
+ *   resumes behind them.
  *
  * Invariant: the local view marks a span as complete only if the owners have answered for all of it.
  *
  * The *local view* is what this device shows: its cached copies and its own writes. A *hinted copy*
  * is a record that this peer has yet to hand to an owner. A record *is whole* if it came with all
- * its values, and not only with their sizes.
+ * its values, and not only with their sizes. The result's field `isWhole` is another matter: it is
+ * false if the page may lack items.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -91,8 +94,9 @@ export class Ranges {
   }
 
   /**
-   * Reads the page, and skips deleted items. The requests grow with the number skipped, because a
-   * list used as a queue starts with a long run of tombstones.
+   * Reads the page, and skips deleted items. Once many items were skipped, each request asks for as
+   * many as have been scanned so far. That saves round trips, because a list used as a queue starts
+   * with a long run of tombstones.
    */
   async #scanUntilFull(range: AskedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     const isQuorumExplicit = mustBeMet(asked, 'r')
@@ -131,10 +135,11 @@ export class Ranges {
       const local = { entries: localItems, isEnd: localNamesLeft.length <= limit }
       const ask = (count: number): Promise<RangeOutcome> =>
         this.#pageWithValues(range, { ...scan.remaining, limit: count }, withTimeLeft)
-      // If no deleted item has been skipped so far, the page needs only its missing items and the
-      // extra one. That is less than `limit` after a reply that was cut short by its bytes. If such
-      // a short request meets a deleted item, its answer may not show whether the range goes on, so
-      // it is repeated with the full `limit`.
+      // An owner's reply is also limited in bytes, so an earlier round may have filled only a part
+      // of the page. If no deleted item has been skipped so far, this round asks only for the items
+      // that are still `needed`, including the extra one. If one of those proves to be deleted, the
+      // answer may not show whether the range goes on. The request is then repeated with the full
+      // `limit`.
       const needed = scanned === scan.items.length ? range.limit + 1 - scanned : limit
       let answer = await ask(Math.min(needed, limit))
       if (needed < limit && this.#hasDeletedItem(range, answer, local)) answer = await ask(limit)
@@ -196,9 +201,9 @@ export class Ranges {
   }
 
   /**
-   * Reads a page with its values. At first only one owner, the *gateway*, sends values, and the
-   * others send digests. If the gateway has missed writes, their values are missing, and each would
-   * take a get of its own. So such a page is read again in full.
+   * Reads a page with its values. At first only one owner sends values, and the others send
+   * digests. If that owner has missed writes, the values of those writes are missing, and each
+   * would take a get of its own. So such a page is read again in full.
    */
   async #pageWithValues(
     range: CheckedRange,

@@ -7,8 +7,8 @@
  * XORed into the first 24 (`dynamo/core/request-names.ts`). A retried update may compute another
  * value than its first attempt, so the search ignores the checksum.
  *
- * A *retry id* is what an error hands to its caller for the next attempt. It has its name already,
- * so it is not folded again, and it matches any value.
+ * A *retry id* is what an error hands to its caller for the next attempt. It begins with the 24
+ * digits of the stored name, so it is not folded again, and it matches a write of any value.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -55,8 +55,8 @@ function writeOfAnyValue(
 
 /**
  * Replaces the stored id in the error of a failed update or delete by its retry id, which the
- * caller may pass to its next attempt. A stored id is recognised only by the checksum of its value,
- * and only a put repeats that value.
+ * caller may pass to its next attempt. The stored id would not serve: it is recognised only if the
+ * next attempt writes a value with the same checksum, and an update may compute another value.
  */
 export function withRetryId(error: unknown): unknown {
   if (!isStoreError(error) || typeof error.details['requestId'] !== 'string') return error

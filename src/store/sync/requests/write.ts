@@ -2,8 +2,9 @@
  * Executes puts and deletes at the running peer. A device queues them in its outbox, so that they
  * work offline. Other peers send them directly to the owners, and so does a call that names a `w`.
  *
- * A tab may repeat a call after a change of the leader. The table `outbox.deduplication` has
- * a record of each executed call (`../outbox/taken-calls.ts`).
+ * When another tab becomes the leader, a tab repeats its calls that got no answer. The table
+ * `outbox.deduplication` remembers the executed calls, so that none writes twice
+ * (`../outbox/taken-calls.ts`).
  *
  * `seen` is the caller's causal context. A delete first reads its key, to tell whether there is
  * anything to delete. With `force`, it also supersedes whatever that read finds.
@@ -118,7 +119,8 @@ export class Writes {
    * Writes a value, or a delete. It resolves when that is acknowledged, or on a device when it is
    * stored and no owner answers.
    *
-   * It is not async: under overload most calls are refused, which must be cheap.
+   * The method is not `async`, so it can also throw at once. Under overload most calls are refused,
+   * and a refusal must be cheap.
    */
   put(
     key: Uint8Array,
@@ -221,8 +223,8 @@ export class Writes {
     { record }: Reading
   ): Write | undefined {
     const covered = request.force ? seenIn(this.#run, record, seen) : seen
-    // A retry must not cover what was written since its first attempt, and only the owners' answer
-    // can tell a retry.
+    // A call with a `requestId` gets no draft. It may be a retry, which must not delete what was
+    // written since its first attempt, and only the owners' answer shows whether it is one.
     if (covered.context.vector.size === 0 || request.named.includes('requestId')) return undefined
     return {
       key,
@@ -256,8 +258,8 @@ export class Writes {
     const { members } = this.#run.protocol
     const requestId = request.requestId && deleteRequest(record, request.requestId, members)
     const isRetry = requestId !== undefined && hasDelete(current, requestId)
-    // `existed` is the call's answer, and also decides whether a tombstone is written. A retry is
-    // true, because its first attempt has deleted something.
+    // `existed` is the call's answer, and also decides whether a tombstone is written. For a retry
+    // it is true, because the first attempt has deleted something.
     const existed =
       isRetry || found.values.length > 0 || mayStillExist || deletesOverdue(current, request)
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
@@ -266,8 +268,9 @@ export class Writes {
       return { existed: false, durable: true, context: found.context }
     }
     if (hasNoContext && !request.force && !isRetry) throw contextRequired()
-    // A forced delete timed out, somebody wrote the key anew, and the caller retries. The retry
-    // must not delete that newer value.
+    // A forced delete supersedes all that the read has found, unless it is a retry. Say that Ada's
+    // forced delete times out, Ben writes the key anew, and Ada retries. Her retry must not delete
+    // his newer value.
     const covered = request.force && !isRetry ? seenIn(this.#run, record, seen) : seen
     const written = await this.put(key, covered, undefined, { ...request, requestId }, origin)
     const { durable, context } = deleteResult(

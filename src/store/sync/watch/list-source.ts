@@ -1,7 +1,8 @@
 /**
- * What keeps the watch of a list up to date: the change feed of an owner (`list-follower.ts`), or
- * with full replication this peer's own replica (`replica-source.ts`). A *window* is the result of
- * one live query on the list (`range-window.ts`), and a *span* is an interval of keys.
+ * A *source* is what keeps the watch of a list up to date. It is the change feed of an owner
+ * (`list-follower.ts`), or with full replication this peer's own replica (`replica-source.ts`). A
+ * *window* is the result of one live query on the list (`range-window.ts`), and a *span* is an
+ * interval of keys.
  */
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { WindowFeed } from './range-window.ts'
@@ -44,10 +45,10 @@ export interface SourceDependencies {
   readonly missingSpan: () => MissingSpan | undefined
   readonly belongsInMemory: (name: string) => boolean
   /**
-   * Called when the source has brought this record. It is unproven if it is from a replica that may
-   * lag.
+   * Called when the source has brought this record. `isUnproven` is true if the record is from a
+   * replica that may lag.
    */
   readonly itemReceived: (key: Uint8Array, record: WholeRecord, isUnproven: boolean) => void
-  /** Called when what is current has changed. */
+  /** Called when it has changed which items the source is up to date on (`isCurrent`). */
   readonly changed: () => void
 }

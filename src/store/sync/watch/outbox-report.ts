@@ -1,6 +1,7 @@
 /**
- * Tells the outbox what a watch knows about the keys that this device has written. Each source of a
- * watched list has one such reporter (`list-follower.ts`, `replica-source.ts`).
+ * Tells the outbox what a watch knows about the keys that this device has written. A watch gets the
+ * records of its list from a *source*, which is an owner's feed or this peer's own replica. Each
+ * source has one such reporter (`list-follower.ts`, `replica-source.ts`).
  *
  * The *outbox*, the device's queue of its own writes, keeps a write after its acknowledgement. It
  * compares that write with the owners' record of the key, to notice if they have lost it, and to

@@ -87,7 +87,10 @@ export interface WatchedItemsDependencies {
 }
 
 export class WatchedItems {
-  /** The sum over the visible values in the source's records, to compare with an owner's. */
+  /**
+   * The sum of a hash of each item's visible values, as the source has sent them. Comparing it with
+   * an owner's sum shows whether this device has the same list.
+   */
   checksum = 0
   readonly #dependencies: WatchedItemsDependencies
   readonly #items = new Map<string, MutableItem>()
@@ -152,8 +155,10 @@ export class WatchedItems {
       item.record = mergeRecords(item.record, withHiddenWritesNamed(record, item.record))
     else if (!isEarlier) this.#setConfirmed(item, record)
     // Both records have the same writes, but the one here may be from a feed, which can leave out
-    // the lists of superseded writes. Those lists hide the second copy of a retried write
-    // (`local/hidden-writes.ts`). So with several siblings, the new record is preferred.
+    // each sibling's list of the writes that it has superseded. Those lists matter if a retried
+    // write was stored twice: its second copy stays among the siblings, and is hidden only because
+    // such a list names it (`local/hidden-writes.ts`). So with several siblings, the new record is
+    // preferred.
     else if (order === 'equal' && record.siblings.length > 1) item.record = record
     // Of two equal records only one stays in memory.
     if (isFromSource) this.#setSourceRecord(item, order === 'equal' ? item.record : record)
