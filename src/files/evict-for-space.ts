@@ -74,7 +74,8 @@ async function evict(bytes: number): Promise<boolean> {
     channel.postMessage({ kind: 'changed', isDiskFull: true } satisfies TabMessage)
     channel.close()
   }
-  // A retry before the space is free would fail, and would evict more than the write needs.
+  // The browser frees the space with a delay. A retry before then would fail, and cause a further
+  // round that the write does not need. So this waits until half of the evicted bytes are free.
   const evictedBytes = victims.reduce((sum, { row }) => sum + row.bytes, 0)
   if (usage > 0) await untilUsageIsAtMost(usage - evictedBytes / 2)
   return true

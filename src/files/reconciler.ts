@@ -1,10 +1,13 @@
 /**
- * Compares a device's file metadata (its *rows*) with the server's (the *catalog*), because neither
- * "refused" nor "sent" is final. It has two jobs:
- * - A new login may bring the permission (the *grant*) that a refused file lacked. The reconciler
- * then clears the refusal.
+ * Compares a device's metadata of its files (its *rows*) with the server's (the *catalog*). The
+ * server is also called the *handler*, and the device's client for it is the *remote*. A row stands
+ * for an upload, for a copy that the server is to make, or for a delete. The row may be marked as
+ * refused or as sent, but neither mark is final:
+ *
+ * - A new login may bring the permission (the *grant*) that a refused row lacked. The reconciler
+ *   then clears the refusal.
  * - A server that was restored from a backup may have lost a sent file, a copy, or the tombstone of
- * a delete. The reconciler then marks the row as unsent, and `sender.ts` sends it again.
+ *   a delete. The reconciler then marks the row as unsent, and `sender.ts` sends it again.
  *
  * A restore loses the files that arrived last. So `findLost` goes back from the newest sent file,
  * and ends at the first file that the server still has. Two things could end that search too early:
@@ -14,8 +17,6 @@
  * - The answer to an upload was lost, so the file seems to have been sent at its retry. It may have
  *   arrived long before, and be in the backup although later files are not. So the search does not
  *   end at such a file (`Row.isUndated`).
- *
- * The *handler* is the app's server for files, and the *remote* is the device's client of it.
  */
 import { jitteredBackoffMs } from '../dynamo/core/backoff.ts'
 import { pause } from '../store/support/pause.ts'
@@ -145,9 +146,10 @@ export class Reconciler {
       }
     }
     await Promise.all(Array.from({ length: concurrency }, worker))
-    // A move is a copy and a delete, and a delete waits only for copies that are unsent. So lost
-    // deletes are queued last. Otherwise one could remove the source of a lost copy before that
-    // copy is made again.
+    // Lost deletes are queued last. Say that Ada has moved a file, which is a copy and then a
+    // delete of the source, and a restore has lost both. The sender holds a delete back only while
+    // a copy of its file is marked as unsent. If the delete were queued before the copy, it could
+    // remove the source before the copy is made again.
     for (const row of lostDeletes) await this.#sendAgain(row)
   }
 
@@ -183,7 +185,8 @@ export class Reconciler {
     // A row without a `kind` is an upload.
     if (row.kind === undefined)
       return this.#classify(row, withoutGrant, () => catalog.stateOfOwn(row, closed))
-    // A delete and a copy need more than the grant of their group, so only trying them tells.
+    // For a delete or a copy, the grant for the file's folder is not enough. So the only way to
+    // find out is to try it, and a refusal says nothing about other rows.
     return this.#classify(row, new Set(), () =>
       isDelete(row) ? catalog.delete(row.path, closed) : catalog.copy(row, closed)
     )
@@ -192,8 +195,9 @@ export class Reconciler {
   /** Asks for a sent row. For a delete, `isStored` means that the server has its tombstone. */
   async #stateOf(row: Row): Promise<FileState> {
     const { catalog, closed } = this.#dependencies
-    // A restore may have lost the file's team too. The file then counts as missing, so its new
-    // upload is refused, and the user sees that.
+    // `stateOfOwn` rejects if the server would refuse the upload, as when a restore has lost the
+    // file's team too. `stateForUser` is asked then. If the file is missing, it is uploaded again
+    // and refused, so that the user learns of the loss.
     if (!isDelete(row))
       return catalog.stateOfOwn(row, closed).catch((error: unknown) => {
         if (diskError(error).code !== 'ERR_FORBIDDEN') throw error
@@ -203,8 +207,9 @@ export class Reconciler {
   }
 
   /**
-   * Makes one request, and classifies its answer. A grant covers a group of files, so one refusal
-   * is remembered in `withoutGrant` for all files of that group.
+   * Makes one request, and classifies its answer. A grant covers all files of one folder, which the
+   * code calls their `group`. So after one refusal the folder is added to `withoutGrant`, and its
+   * other files are not asked about.
    */
   async #classify(
     row: Row,

@@ -60,8 +60,9 @@ export function indexer<Value>(
         { cause }
       )
     }
-    // If one sibling expires before another, the merged value changes then. An error may end at
-    // that time too, and has no row that could carry its expiry.
+    // If one sibling expires before another, the merged value changes at the first expiry. An entry
+    // with an error needs that time even if all siblings expire together: the error may end then,
+    // and the entry has no row that could carry the expiry.
     const changesAt = firstExpiry < lastExpiry || error !== undefined ? firstExpiry : Infinity
     return { id, rows, dots: siblings.map(({ dot }) => dot), error, changesAt, item }
   }
@@ -114,7 +115,7 @@ function rowsOf(keys: unknown, rowEnd: string): readonly string[] {
 
 /**
  * True if the entry's rows cannot be stored, because it has an error or will change by an expiry.
- * Each visit then reads the entry again.
+ * The entry is then read again each time that the index is opened.
  */
 export const mustBeReread = ({ error, changesAt }: EntryRows): boolean =>
   error !== undefined || changesAt !== Infinity

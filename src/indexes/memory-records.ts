@@ -12,6 +12,7 @@ export function memoryRecords(): IndexRecords {
     read: async keys => keys.map(key => all.get(key)),
     keys: async prefix => keysOf(prefix),
     write: async ({ expected, clearedPrefix, records }) => {
+      // A compare-and-swap: `expected` is a key, and the value that this key must still have.
       if (expected !== undefined && all.get(expected[0]) !== expected[1]) return false
       if (clearedPrefix !== undefined) for (const key of keysOf(clearedPrefix)) all.delete(key)
       for (const [key, value] of records)

@@ -1,9 +1,10 @@
 /**
  * Makes a live result of an index show this tab's edits at once.
  *
- * An index learns of an edit only when its call ends. If Ada types into a field that is bound to
- * such a late value, the field jumps back and loses letters. The collection's `liveEntry` shows an
- * edit within its call. So the index decides only which entries are shown and in which order, and
+ * An index learns of an edit only when the write's promise settles. Say that Ada types into a text
+ * field that shows a value from the index. That value lags behind her typing, so the field jumps
+ * back and loses letters. The collection's `liveEntry`, in contrast, shows an edit as soon as the
+ * write is called. So here the index decides only which entries are shown and in which order, and
  * each of them takes its value from `liveEntry`.
  */
 import { remarksOf } from '../store/api/remarks.ts'
@@ -12,7 +13,10 @@ import { live, type Live } from '../store/support/live.ts'
 import { isSameData } from '../store/support/same-data.ts'
 import type { IndexEntry, LiveIndexEntries } from './types.ts'
 
-/** Each followed entry costs a watch. The entries beyond these change when the index does. */
+/**
+ * Only the first so many entries follow their `liveEntry`, because each costs a watch. The later
+ * entries show the index's value.
+ */
 const followedEntriesMax = 200
 
 interface Followed<Value> {

@@ -21,10 +21,14 @@ import { diskSpace } from './disk-space.ts'
 import { unlessMissing } from './filesystem-error.ts'
 
 const RESERVE_FILE = 'RESERVE'
-/** With less free space than this, the ballast is held, and each commit checks the free space. */
+/**
+ * The disk counts as *low* with less free space than this. The ballast file is then created, and
+ * each commit checks the free space.
+ */
 const LOW_BYTES = 1024 ** 3
 /**
- * With more free space, the next check comes after this many committed bytes, or after this time.
+ * While the disk is not low, the free space is checked only after so many committed bytes or so
+ * much time, whichever comes first.
  */
 const CHECK_AFTER = { bytes: 1024 * 1024, ms: 10_000 } as const
 /** The disk space that a commit may need beyond the bytes of its rows. */
@@ -63,7 +67,7 @@ export class DiskReserve {
     )
   }
 
-  /** False where a compaction would only fail, and use up the ballast. */
+  /** False if the disk has so little space that a compaction would fail, and use up the ballast. */
   async mayCompact(): Promise<boolean> {
     return (await diskSpace(this.#folder)).freeBytes >= OPENING_BYTES
   }
@@ -118,8 +122,13 @@ export class DiskReserve {
   }
 
   /**
-   * Returns the error that refuses a growth of `growth` bytes, or `undefined` if the storage may
-   * grow. The write may use the fraction `reserveShare` of the reserve.
+   * Returns the error that refuses a write which makes the storage larger, or `undefined` if the
+   * write may go ahead. Only the space that is left decides. `growth`, the bytes that the write
+   * adds, is just reported in the error.
+   *
+   * `reserveShare` is the fraction of the reserve that the write may use up. It is 0 for an
+   * ordinary write, and 1 for a delete and for the rows that the peer needs in order to keep
+   * running.
    */
   refuse(growth: number, reserveShare: number): StoreError | undefined {
     const neededBytes =

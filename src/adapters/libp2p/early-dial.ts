@@ -1,11 +1,11 @@
 /**
- * Preconnects, to shorten a page's start. While the page still waits for its ticket, derives its
- * key or opens its storage, this opens the WebSocket of an address or a relay, or fetches a URL's
- * *list of peers*, which is the file `dynamesh.json` with the addresses to dial. Neither needs the
- * peer's identity.
+ * Preconnects, to shorten a page's start. Before a page can dial, it has to get its ticket, derive
+ * its key and open its storage. The first network step of a dial needs none of these, so this class
+ * takes that step meanwhile. For a server's address or a relay, it opens the WebSocket. For a URL,
+ * it fetches the *list of peers*, which is the file `dynamesh.json` with the addresses to dial.
  *
- * The first dial takes over that socket or list. If the early attempt has failed, the dial repeats
- * it, and so learns why.
+ * The peer's first real dial takes over that socket or list. A failure of the early attempt is not
+ * reported: the real dial then makes its own attempt, and reports the error of that one.
  */
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
 import type { Clock } from '../../dynamo/ports/clock.ts'

@@ -44,16 +44,17 @@ const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: ()
 
 /**
  * How long identify and gossip are put off on a *circuit*, which is a connection through `dynamesh
- * relay`. A circuit carries a newcomer's first rows, and those protocols would put dozens of frames
- * in front of them. WebRTC usually replaces the circuit within this time. Meanwhile the two peers
- * tell each other of changes directly, and compare their views.
+ * relay`. A newcomer gets its first data over a circuit, and those protocols would put dozens of
+ * frames in front of that data. WebRTC usually replaces the circuit within this time. The two peers
+ * do not need gossip meanwhile: they tell each other of changes directly, and compare their views
+ * of the members.
  */
 const circuitGossipDelayMs = 10_000
 
 /** Dials through relays, and listens there. */
 export function relayTransport(): TransportFactory {
-  // No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those
-  // that waited never settle.
+  // The concurrency is unlimited, so that no reservation waits in libp2p's queue. When one
+  // reservation succeeds, libp2p empties that queue, and the promises of the others never settle.
   return circuitRelayTransport({
     discoveryFilter: noDiscovery,
     reservationConcurrency: Number.POSITIVE_INFINITY
@@ -113,6 +114,8 @@ class MemberMesh implements Mesh {
       isReserved: peer => this.isRelay(peer),
       isConnected: peer =>
         connections(peer).some(connection => connection.direct && connection.status === 'open'),
+      // A WebRTC connection may have no address that others could dial. libp2p would make its
+      // address part of the reservation and fail, so such a peer is not asked to be a relay.
       isNameless: peer =>
         connections(peer).some(
           connection => connection.remoteAddr.getComponents()[0]?.name === 'webrtc'

@@ -81,9 +81,11 @@ function isDebugged(): boolean {
 }
 
 /**
- * Returns why a page cannot or must not dial an address. A page cannot open TCP connections, nor
- * plain WebSockets from https to a public address. A private address from another peer could make a
- * page probe its user's network, so it is dialled only if the cluster was joined by one
+ * Returns why a page cannot or must not dial an address, or `undefined` if it may. A page cannot
+ * open TCP connections, nor plain WebSockets from https to a public address.
+ *
+ * By announcing private addresses, another peer could make the page probe its user's network. So a
+ * private address is dialled only if this page has itself joined the cluster by a private address
  * (`isLocal`).
  */
 function barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined {

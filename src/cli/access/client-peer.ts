@@ -38,8 +38,8 @@ export async function clientPeer(
 }
 
 /**
- * Joins `cluster` by its relays and the addresses of --join. Rejects with `ERR_NETWORK` when nobody
- * answers, with the refusal when one refuses.
+ * Joins `cluster` by its relays and the addresses of --join. Rejects with `ERR_NETWORK` if nobody
+ * answers. If a member refuses to admit this peer, it rejects with that member's reason.
  */
 export async function joinedPeer(
   invocation: Invocation,
@@ -83,9 +83,10 @@ export async function joinedPeer(
 }
 
 /**
- * Wraps a peer of this process as an {@link Access}. Each write names its quorum `w` explicitly, so
- * that fewer acknowledgements are a failure. A device could keep such a write and deliver it later,
- * but this peer is gone when the command ends.
+ * Wraps a peer of this process as an {@link Access}, the interface through which commands call a
+ * peer. Each write names its quorum `w` explicitly, so that fewer acknowledgements are a failure.
+ * Without `w`, a device may accept a write now and deliver it later. This peer is gone when the
+ * command ends, so such a write could be lost.
  */
 function peerAccess(peer: Peer, w: number): Access {
   const range = (list: KeyPart, options: RangeOptions = {}): Promise<RangeResult> =>

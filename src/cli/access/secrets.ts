@@ -22,8 +22,9 @@ const fileBytesMax = 256 * 1024
 type CredentialOptions = Pick<PeerOptions, 'secret' | 'open' | 'authority' | 'ticket'>
 
 /**
- * The credentials of a peer that a command starts: a secret or `--open`, or else an authority.
- * Throws if both kinds are given. If the file has several secrets, the first is the new one.
+ * Returns the credentials of a peer that a command starts: a secret or `--open`, or else an
+ * authority. It throws if both kinds are given. While a secret is being replaced, there are several
+ * secrets, and the first is the new one.
  */
 export async function credentialOptions(
   invocation: Invocation,
@@ -40,7 +41,8 @@ export async function credentialOptions(
   // empty.
   const isKeyEmpty = !invocation.has('key-file') && terminal.environment[keyVariable]?.trim() === ''
   if (isKeyEmpty) return { ...secretOptions, ...ticketOptions(invocation, terminal) }
-  // The rest only checks that no authority is given beside the secret or `--open`.
+  // A secret or `--open` is given. The settings of an authority are read only to report a conflict,
+  // if there are any.
   const byAuthority = await authorityOptions(invocation, terminal)
   if (byAuthority.authority === undefined) return secretOptions
   throw conflictError(invocation, secret.length > 0)

@@ -36,6 +36,7 @@ export function shown(format: EntryFormat | undefined, siblings: Siblings): Show
       .join('. ')
       .slice(0, remarkLengthMax)}`
   if (value === undefined || error !== undefined) return untyped(siblings, remark)
+  // A collection without a data type has a codec, whose values need not be JSON.
   if (format?.type === undefined && !survivesJson(value, siblings))
     return untyped(siblings, 'JSON cannot hold this value as it is, so it is only shown.')
   return { values: [value], isTyped: true, remark, conflicts: allConflicts(conflicts) }

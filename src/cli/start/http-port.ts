@@ -1,6 +1,7 @@
 /**
- * `--http-port`: the routes of `dynamesh/http` for programs that have a token. A token may read and
- * write every key.
+ * Implements `dynamesh start --http-port`, which serves the peer's data over HTTP, with the routes
+ * of `dynamesh/http`. A request must carry one of the tokens in the file of `--http-token-file`.
+ * Each token allows reading and writing every key.
  */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
@@ -27,9 +28,11 @@ const requestTimeoutMs = 70_000
 /** How long the last answers may take when the peer has stopped. */
 const closeWaitMs = 1000
 
-/** A port that was checked, and is not open yet. */
+/** A port whose settings `httpPort` has checked, and on which no server listens yet. */
 export interface HttpPort {
-  /** Throws `ERR_LISTEN`, and `ERR_OPTIONS` for a collection's options. */
+  /**
+   * Starts the server. Throws `ERR_LISTEN`, or `ERR_OPTIONS` if a collection has invalid options.
+   */
   open(peer: Peer): Promise<OpenHttpPort>
 }
 
@@ -53,6 +56,7 @@ export async function httpPort(
   const isToken = tokenCheck(
     await readTokens(terminal, invocation.text('http-token-file') ?? '', [secret].flat())
   )
+  // Whoever has a token is logged in as this one user. The empty prefix grants all keys.
   const holder = {
     user: 'token',
     grants: [{ prefix: [], read: true, write: true }],

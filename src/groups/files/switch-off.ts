@@ -26,7 +26,8 @@ const fetchedStates: ReadonlySet<MailboxState> = new Set(['synced', 'full', 'era
  */
 export function missingEntries(peer: Peer, old: string): readonly MissingPart[] {
   const { mailboxes = [] } = peer.status()
-  // A member whose app does not know the new relay yet writes to the old one alone.
+  // The old mailbox may have entries that no other has, because a member whose app does not know
+  // the new relay yet writes only there. So this device must have read all of the old mailbox.
   const unread = mailboxes.find(
     ({ url, state }) => isSameRelay(url, old) && !fetchedStates.has(state)
   )
@@ -70,9 +71,11 @@ export async function missingFiles(
       askAlbums(oldAlbums, signal),
       askAlbums(otherAlbums, signal)
     ])
-    // The albums help to decide what is needed, since a listed file is kept when in doubt. An
-    // earlier link's album whose files were copied already is left out. It still lists the photos
-    // that were deleted since, and those would count as missing at the new relay.
+    // `keptFiles` works out which files the group needs. It takes those that the entries refer to.
+    // It also takes any other file of the given albums, unless this device has evidence that the
+    // file's reference is gone. So an earlier link's album is left out once its needed files were
+    // copied. That album still lists the photos that were deleted since, and those would be
+    // reported as missing at the new relay.
     const liveAlbums = [...atOld.seen, ...atOthers.seen].filter(
       ({ album }) => !replacedAlbums.has(album)
     )
@@ -88,7 +91,8 @@ export async function missingFiles(
       return reportFiles(notAtOthers.filter(name => oldNames.has(name)))
     // An album at the old relay has not answered, so it may have any of these files.
     if (notAtOthers.length > 0) return reportFiles(notAtOthers)
-    // If some entries could not be searched, that album may have needed files that nobody has named.
+    // The other relays have each file that is known to be needed. But if some entries could not be
+    // searched for references, those may need further files, which only the silent album has.
     return needed.mayLackNames ? [unchecked(oldRelayFailure)] : []
   } catch (error) {
     return [unchecked(error)]

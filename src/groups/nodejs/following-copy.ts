@@ -1,11 +1,14 @@
 /**
- * Runs an *always-on copy*, which is a server that keeps a group's data, so that it follows the
- * group to a new invite link.
+ * Runs an *always-on copy*, which is a server that keeps a group's data, and makes it follow the
+ * group to each new invite link.
  *
- * When Ada removes Ben, the group gets a new link, and only its people are told. So the copy joins
- * as a person of its own, named "Always-on copy", with the same code as a browser
- * (`groups/people/`). Its folder has `people.json`, with its key and the newest link, and one
- * storage, which keeps the name of the link that it began with.
+ * When Ada removes Ben, the group gets a new link, and only the people on the group's list are
+ * told. So the copy joins as a person of its own, named "Always-on copy", with the same code as a
+ * browser (`groups/people/`).
+ *
+ * The copy's folder has the file `people.json`, with that person's key and the newest link. It also
+ * has the peer's storage, in a subfolder that is named after the first link, and keeps that name
+ * when the link changes.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -105,9 +108,9 @@ export async function followingCopy({
 }
 
 /**
- * Reconciles the link on the command line with the stored group. The operator's script may still
- * have a link that the group has left, which changes nothing. A later link counts as her
- * confirmation that the group has moved.
+ * Reconciles the link on the command line (`invite`) with the stored group. If the operator's
+ * script still has a link that the group has left, the stored group stays as it is. If she gives a
+ * link that replaces the stored one, the copy moves to it. Any other link is refused.
  */
 function groupFor(invite: Invite, known: KnownGroup | undefined, folder: string): KnownGroup {
   if (known === undefined) return { id, name: '', invite, movingFrom: [] }

@@ -1,7 +1,8 @@
 /**
  * Implements `conflictsOf`, which lists the entries that two people have changed at once in ways
- * that did not merge. It is an ordinary index: an entry with a conflict has the one empty key, and
- * any other entry has no key.
+ * that did not merge. It is an ordinary index, which lists an entry under each key that its
+ * function `keys` returns. An entry with a conflict gets a single key, the empty array. Any other
+ * entry gets no key, and so is not listed.
  */
 import type { Collection } from '../../store/api/collections.ts'
 import { isSameValue } from '../../store/support/same-value.ts'

@@ -28,10 +28,17 @@ export const countedBytesOf = (name: string): number => Math.max(bytesOfName(nam
 const sumOf = (names: readonly string[]): number =>
   names.reduce((sum, name) => sum + countedBytesOf(name), 0)
 
-/** `own` counts the files whose bytes this album stores itself, which have a `stamp`. */
+/**
+ * The number and size of three sets of an album's files. `own` are those whose bytes this album
+ * stores itself, which is what a file's `stamp` shows. `listed` are those that members can
+ * download, and `unmarked` are the listed files that are not waiting to be deleted.
+ */
 type Totals = Record<'own' | 'listed' | 'unmarked', { files: number; bytes: number }>
 
-/** A record's files never change, and one upload asks for their totals many times. */
+/**
+ * A cache, because one upload asks for the totals many times. A record's map of files is immutable,
+ * so its totals cannot become stale.
+ */
 const knownTotals = new WeakMap<AlbumRecord['files'], Totals>()
 
 function totalsOf({ files }: AlbumRecord): Totals {
@@ -122,15 +129,17 @@ export interface Growth {
   /** The payer that stands for the writer's address. */
   readonly writer: string
   /**
-   * True if the change may exceed the quotas by a small *reserve*, as a statement may. A group at a
-   * full relay needs statements to delete files or move them.
+   * True if the change may exceed the quotas by a small margin, the *reserve*. A new statement may
+   * do so. A statement takes space itself, but a group at a full relay must be able to send one,
+   * since that is how it deletes or moves files.
    */
   readonly usesReserve: boolean
 }
 
 /**
  * A ledger knows the size of all albums, and applies the quotas of each address and of the relay.
- * An album reserves bytes before it grows, and settles its size after it has shrunk.
+ * Before an album grows, it calls `reserve` to book the bytes. After it has shrunk, it reports its
+ * new size with `settle`.
  */
 export interface FileLedger {
   /** Resolves to what `reserve` would answer, without reserving anything. */

@@ -40,13 +40,15 @@ export async function openPort(
 }
 
 /**
- * Limits the TCP sockets in total and for each address. The limits are higher than those of peers,
- * so that a full relay can still accept a socket and say that it is full.
+ * Limits the TCP sockets, in total and for each address. The relay's settings limit the connected
+ * peers. These limits allow all sockets of those peers, plus a margin for sockets that are not
+ * admitted yet (*strangers*). So a full relay can still accept a socket and say that it is full.
  */
 function limitSockets(server: Server, { limits, proxies, mailboxes }: RelaySettings): void {
   const isProxy = amongProxies(proxies)
   const sockets = new Multimap<Socket>()
-  // A peer has a second WebSocket for its mailbox, and a connection for requests.
+  // With mailboxes, a peer has two more sockets: a WebSocket for its mailbox, and a connection for
+  // HTTP requests.
   const socketsOfPeer = mailboxes === undefined ? 1 : 3
   server.maxConnections = socketsOfPeer * limits.connectionsMax + strangersMax
   const addressSocketsMax = socketsOfPeer * limits.addressConnectionsMax + strangersOfHostMax

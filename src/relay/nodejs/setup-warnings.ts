@@ -50,7 +50,8 @@ export class SetupWarnings {
     // `undefined` means that the request names no forwarded client.
     const client = this.#clientOf(host, headOf('/', rawHeaders, Buffer.alloc(0)))
     if (client === undefined) {
-      // This relay has no certificate, so an https page has come through a proxy.
+      // An https page can only open an encrypted WebSocket. If this socket is not encrypted, a
+      // proxy in between has ended the TLS connection.
       const isProxied = headers.origin?.startsWith('https:') === true && !('encrypted' in socket)
       if (isProxied && this.#isProxy(host))
         this.warn(

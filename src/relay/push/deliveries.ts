@@ -1,13 +1,13 @@
 /**
- * The queue of the pushes that a relay has accepted, until their push services take them. It
- * debounces bursts, and retries with backoff.
+ * A relay's queue of Web Push messages. A *notice* is a member's encrypted message to her group,
+ * and a *push* is its delivery to one subscribed device. The relay posts each push to the *push
+ * service* of that device's browser, at a URL called the *endpoint*.
  *
- * A subscriber has at most one waiting push for each mailbox, because a later notice replaces the
- * waiting notice. The queue is only in memory, so a crash loses the notices of the last seconds. It
- * loses no edit.
+ * The queue debounces bursts: a push waits until no further notice has come for `quietMs`, and a
+ * later notice replaces the waiting one. So a device has at most one waiting push for each group. A
+ * failed post is retried with backoff.
  *
- * A *notice* is a member's encrypted message to her group, and a *push* is its delivery to one
- * subscribed device.
+ * The queue is only in memory, so a crash loses the notices of the last seconds. It loses no edit.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { Counts } from '../../dynamo/core/containers/counts.ts'
@@ -84,7 +84,10 @@ export class Deliveries {
     return this.#waiting.size
   }
 
-  /** True unless a push waits for this subscriber, whose notice a new notice would only replace. */
+  /**
+   * False if a notice already waits for this subscriber. A new notice would only replace that one,
+   * and so cause no further push.
+   */
   needsNewPush(id: string, { device }: Pick<Subscriber, 'device'>): boolean {
     return this.#waiting.get(keyOf(id, device))?.delivery.notice === undefined
   }
@@ -149,7 +152,7 @@ export class Deliveries {
 
   /**
    * Waits for the backoff, and then for the end of the burst. Resolves to false if the push must be
-   * dropped: the backoff is longer than this host can wait, or the relay stops during it.
+   * dropped, because the backoff is longer than `waitMsMax`, or the relay stops during it.
    */
   async #untilDue(delivery: Delivery, failures: number): Promise<boolean> {
     const { clock, settings, waitMsMax } = this.#dependencies

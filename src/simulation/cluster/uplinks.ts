@@ -1,9 +1,9 @@
 /**
- * Bandwidth and latency of each peer's link. All of a peer's traffic shares its link, so a large
- * message delays those queued behind it.
+ * Simulates the bandwidth and latency of each peer's network link, which all its connections share.
  *
- * Small messages do not wait for large ones: the real network splits large messages and interleaves
- * others.
+ * Each direction of a link has two queues, one for large messages and one for small ones. A message
+ * waits for those before it in its own queue. A small message does not wait for large ones, because
+ * the real network splits a large message, and sends others between its parts.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 
@@ -17,11 +17,17 @@ export interface Uplink {
 /** Messages up to this size do not wait for larger ones. */
 const smallBytes = 2048
 
-/** A link is overloaded if a message waits for half of the time that calls on slow links have. */
+/**
+ * A link counts as overloaded if it delays a message by more than this. That is half of the timeout
+ * that the workload gives its calls in a run with slow links.
+ */
 const overloadMs = 30_000
 
 export class Uplinks {
-  /** When the last message arrives that has met an overloaded link. */
+  /**
+   * The latest arrival time of any message that was sent over an overloaded link. The checks do not
+   * demand a timely answer to a call that was made before this time.
+   */
   overloadedUntilMs: number = Number.NEGATIVE_INFINITY
   readonly #uplinks = new Map<PeerId, Uplink>()
   /** When each direction of a link is free again, by message size class. */

@@ -21,9 +21,15 @@ import {
 import type { PeerProfile } from '../cluster/peer-dependencies.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-/** Long enough for an isolated leaving peer to lose its successor and try to finish leaving. */
+/**
+ * The shortest isolation in `leaveDeserted`. It is long enough for the leaving peer to lose its
+ * *successors*, the members that are to take over its data, and to try to finish leaving.
+ */
 const desertedAtLeastMs = 5000
-/** Longer than it takes the others to look for absent members. */
+/**
+ * Is added to the time after which an absent member may be evicted, because the others take a while
+ * to look for such members.
+ */
 const evictionMarginMs = 60_000
 /** Peers vanish only if they would be evicted within the time that a run has to settle. */
 const vanishWithinMs = 100_000
@@ -78,17 +84,18 @@ export const leave: FaultAction = scene => {
 }
 
 /**
- * A peer is cut off as it begins to leave, and its operator evicts all other members. It must not
- * finish leaving before its successors are back.
+ * A peer is cut off as it begins to leave. Its operator then tells this peer to evict all other
+ * members, so that it seems to be the last one. It must still not finish leaving until its
+ * successors are back and can take its data.
  */
 export const leaveDeserted: FaultAction = scene => {
   const { cluster, random } = scene
   const owners = cluster.running().filter(isActiveOwner)
   const [peer] = shuffled(random, owners)
   if (peer === undefined || peer.isPaused) return undefined
-  // This fault needs a peer that must wait. A peer with no data, or with no successor that stays,
-  // may finish leaving at once. It is cut off, so nobody would hear of that, and only an operator
-  // could tell the others.
+  // This fault needs a peer that has to wait for its successors. A peer with no data, or with no
+  // successor that stays, may finish leaving at once. Since it is cut off, the others would never
+  // hear that it has left, and would list it until an operator evicts it.
   if (peer.storage.rows(prefixes.row).length === 0) return undefined
   if (!hasStayingSuccessor(peer, owners)) return undefined
   const durationMs = desertedAtLeastMs + drawDuration(scene)

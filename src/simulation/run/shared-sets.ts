@@ -43,16 +43,20 @@ const listedEvery = 4
 export interface SharedSetProfile {
   readonly updates: number
   readonly thinkMs: number
-  /** Fewest copies of an acknowledged element that survive the damage of a disk. */
+  /**
+   * An element must survive only if at least so many peers have acknowledged it. With fewer copies,
+   * the damage of a disk may lose it.
+   */
   readonly copiesMin: number
   /**
-   * The age from which a watch may drop an element without being reported. It is `Infinity` in most
-   * runs.
+   * The age from which a watch may drop an element without the check reporting that. It is
+   * `Infinity` in most runs.
    *
-   * Once an element is older than half of the tombstones' grace period, a watch takes an owner's
-   * word that it is gone, since its tombstone may have been reaped. Normally all owners have it by
-   * then. But in a run where a cut-off peer evicts all others, that peer becomes an owner without
-   * it.
+   * If an owner lacks an element that is older than half of the tombstones' grace period, a watch
+   * concludes that the element was deleted and its tombstone reaped, and drops it. That is normally
+   * right, because all owners have an element long before then. But in some runs a cut-off peer
+   * evicts all others, and so becomes an owner of elements that it never got. Those runs set this
+   * age to half of the grace period.
    */
   readonly takenBackAfterMs: number
 }
@@ -210,7 +214,10 @@ export class SharedSet {
     this.#openCalls -= 1
   }
 
-  /** A call that fails because its peer stops is not rolled back in that peer's view. */
+  /**
+   * Notes that `peer` has rejected the call, which allows its watch to take the element back. A
+   * call that fails because the peer stops does not count, since the peer does not roll it back.
+   */
   #recordRejection(peer: PeerId, shown: string, { code }: StoreError): void {
     if (code !== 'ERR_CLOSED') this.#rejectedAt.set(shown, peer)
   }

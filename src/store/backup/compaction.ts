@@ -1,11 +1,13 @@
 /**
- * Tiered compaction of the continuous backup's *segments*, which are its uploaded batches of
- * commits. 30 segments become one object in the bucket, 30 of those become one, and so on. Segments
- * are only concatenated, so no restore point is lost. The server keeps its recent segments in
- * memory for this, so nothing is downloaded.
+ * Tiered compaction for a server's continuous backup. That backup is a log in a bucket, the
+ * server's *stream*. It has *snapshots* of all rows, and between them *segments*, which are batches
+ * of commits. Each segment is first uploaded as an object of its own.
  *
- * An object's `level` counts its merges: a single segment has level 0, and 30 of them make an
- * object of level 1. A *stream* is this server's log in the bucket.
+ * To keep the number of objects small, 30 segments are merged into one object, 30 of those into
+ * one, and so on. An object's `level` counts its merges: a single segment has level 0, and 30 of
+ * them make an object of level 1. A merge only concatenates segments, so the backup can still be
+ * restored up to any one of them. The server keeps its recent objects in memory, so a merge
+ * downloads nothing.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { streamObjectBytes } from '../../dynamo/core/limits.ts'
@@ -21,8 +23,8 @@ const objectsPerMerge = 30
 
 export class Compactor {
   /**
-   * The number of objects with segments that the bucket has got since the last snapshot, after
-   * merges.
+   * How many objects in the bucket hold the segments since the last snapshot. When there are too
+   * many, `maintenance.ts` sends a new snapshot.
    */
   objects = 0
   readonly #bucket: Bucket
@@ -40,8 +42,12 @@ export class Compactor {
     const buffered = this.#buffered
     buffered.push({ first: number, last: number, level: 0, bytes: segment })
     const isFull = buffered.reduce((sum, { bytes }) => sum + bytes.length, 0) >= streamObjectBytes
+    // The buffer has reached the size limit of an object. All of it, from index 0 on, becomes one
+    // object that is never merged again.
     if (isFull) return this.#merge(0)
-    // Like a carry in an addition: a full level becomes one object, which may fill the next level.
+    // This works like a carry in an addition. If the last 30 objects have level 0, they make one of
+    // level 1. If the 29 before that one have level 1 too, all make one of level 2, and so on.
+    // `start` ends as the index of the first object to merge.
     let start = buffered.length - 1
     let level = 0
     while (buffered[start - objectsPerMerge + 1]?.level === level) {

@@ -45,8 +45,9 @@ export const silenceMsMax: number = firstDeadlineMs * factorMax
 const bytesPerMs = 300
 /**
  * An upload reports progress when it hands bytes to its socket, and not when they arrive. On a slow
- * link it therefore looks stalled while the socket's buffers drain. So an overdue upload also gets
- * the time that `bytesMax` take on its share of 64 kbit/s.
+ * link it therefore looks stalled while the socket's buffers drain. So an overdue upload gets extra
+ * time for that, at most `msMax`. The buffers are assumed to hold up to `bytesMax`, and the link to
+ * carry `bytesPerMs` (64 kbit/s), which all running uploads share.
  */
 const draining = { bytesMax: 256 * 1024, bytesPerMs: 8, msMax: 120_000 } as const
 const requestsAtOnce = 32
@@ -80,9 +81,9 @@ export class BucketCalls {
   #isClosed = false
   #answerCount = 0
   /**
-   * The least multiple of the first deadline that any attempt gets. It follows the latest response
-   * times. Otherwise each first attempt at a slow bucket would time out, and each request would be
-   * sent twice.
+   * A lower bound for the factors of `deadlineFactors`, which adapts to the bucket's latest
+   * response times. Without it, each first attempt at a slow bucket would time out, and each
+   * request would be sent twice.
    */
   #factorMin = 1
 
@@ -136,8 +137,8 @@ export class BucketCalls {
       cancelDeadline?.()
       if (signal.aborted || !this.#attempts.has(controller)) return
       cancelDeadline = environment.schedule(deadlineMs, () => {
-        // The attempt still waits for its permit, and other calls are being answered. That is no
-        // outage.
+        // The deadline also runs while the attempt waits for a permit of the semaphore. If other
+        // calls have been answered meanwhile, the bucket is only busy, so the deadline restarts.
         if (isQueued && answersBefore !== this.#answerCount) return progressed()
         const drainMs = this.#drainMs(controller)
         const expire = (): void => controller.abort(silenceError(deadlineMs + drainMs))
@@ -172,8 +173,9 @@ export class BucketCalls {
   }
 
   /**
-   * Returns the time that an attempt's buffers may need to drain. On a shared link, each other
-   * upload sends about as much meanwhile, unless it ends sooner.
+   * Returns the time that an attempt's buffers may need to drain. All uploads share the link
+   * equally. So while this attempt sends its buffered bytes, each other upload sends as many, or
+   * all that it has if that is less. The link has to carry the sum.
    */
   #drainMs(attempt: AbortController): number {
     const ownBytes = this.#buffered.get(attempt) ?? 0

@@ -1,8 +1,10 @@
 /**
  * Names the lists that hold a group's history. Each change of an entry leaves a signed *history
- * record* there, which is what "record" means in this file (`../../groups/history/README.md`). The
- * garbage collection of files must search those lists too, for the photos of deleted entries. This
- * file is what the two share, so that a page with files need not load the history.
+ * record* there, which is what "record" means in this file (`../../groups/history/README.md`).
+ *
+ * The history writes those lists. The garbage collection of files searches them, because a record
+ * may refer to the photo of a deleted entry, which must then be kept. Both import this small file,
+ * so that a page with files need not load the code of the history.
  */
 
 /**
@@ -11,7 +13,10 @@
  */
 export type RecordOrder = 'entry' | 'time' | 'bin'
 
-/** The prefix `dynamesh.` marks the library's own lists, whose items are no user's unsent edits. */
+/**
+ * Returns the name of the list that has the records of `list` in this order. The prefix `dynamesh.`
+ * marks it as the library's own, so its items do not count among a user's unsent edits.
+ */
 export function recordListOf(list: string, order: RecordOrder): string {
   return `dynamesh.history.1.${order}.${list}`
 }

@@ -127,9 +127,9 @@ export class LevelRepair {
       await engine.commit([], count.bytes, [])
       await engine.writeRepairMarker()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)
-      // Where rows are missing, the newest total may be lost with them, and the recovered one may
-      // be older. A total that does not exceed the count cannot tell how much is missing, so it is
-      // not reported.
+      // If rows are missing, the newest version of the total may be lost with them, and the
+      // recovered total may be an older one. That must be assumed if it does not exceed the count.
+      // Such a total cannot tell how much is missing, so it is not reported.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes
       return { ...count, bytesBefore: isOlder ? undefined : total, isWhole }
     } finally {

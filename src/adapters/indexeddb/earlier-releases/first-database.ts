@@ -52,8 +52,9 @@ export async function setAside(old: IDBPDatabase, logger: Logger | undefined): P
       await writing(copy, ['rows'], async transaction =>
         Promise.all(rows.map(async ([key, row]) => transaction.objectStore('rows').put(row, key)))
       )
-    // A changed epoch means that another tab has taken over. The deletion follows this check in the
-    // same task, so it cannot hit a database that a later opener has made.
+    // `takeOver` has raised the epoch, a fencing token. If it has changed again, another tab has
+    // taken over. The deletion follows this check in the same task, so it cannot hit a database
+    // that a later opener has made.
     if ((await old.get('meta', 'epoch')) !== epoch)
       throw lockedError(old.name, 'another tab has taken it over')
     await deleteDatabase(old)
@@ -152,8 +153,8 @@ async function* pagesOf(
 }
 
 /**
- * One record that the browser cannot read fails the request for all. Then each gets a request of
- * its own, so that it hides no other.
+ * Reads a page of records with one request. If the browser cannot read one of them, that whole
+ * request fails. Each record is then read by itself, so that only the unreadable one is lost.
  */
 async function pageOf(
   connection: IDBDatabase,

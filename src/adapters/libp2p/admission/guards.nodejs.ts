@@ -67,6 +67,8 @@ export function guardedWebSockets(
     const clientOf = clientsBehind(entrance.proxies ?? [])
     const pendingBySocket = new WeakMap<Duplex, PendingConnection>()
     const tunnels = new Tunnels(peer => entrance.edgeAddresses?.(peer) ?? [])
+    // Another HTTP server of this process, such as an app's, can hand over its WebSockets. They are
+    // passed to libp2p's listener as if they had come to the peer's own port.
     const handed = new HandedSockets(entrance, clientOf, (request, socket, head, pending) => {
       pendingBySocket.set(socket, pending)
       listener.onUpgrade(request, socket, head)
@@ -89,6 +91,7 @@ export function guardedWebSockets(
     limitMessages(wsServer)
     guardHttpRequests(listener, entrance)
     guardUpgrades(listener, entrance, (request, socket, head) => {
+      // This socket has skipped the queue for handshakes, so it may not become a WebSocket.
       if (listReaders.has(socket)) return socket.destroy().destroyed
       // A WebSocket that is meant for another server is tunnelled there, and stops being pending.
       const isPassedOn = tunnels.takes(request, socket, head)
@@ -257,8 +260,9 @@ interface WebRtcConnection extends EventTarget {
  */
 const pollMs = { every: 100, within: 20_000 } as const
 /**
- * The longest time for a WebRTC handshake. It is shorter than for a socket, because here a slow
- * peer cannot be told from a silent one, which a socket's timeout for silence ends early.
+ * The longest time for a WebRTC handshake. A socket gets more time, because a separate timeout
+ * closes it early if it sends nothing. In a WebRTC handshake, a silent peer cannot be told from a
+ * slow one, so this one limit must serve for both.
  */
 const webRtcHandshakeMs = 10_000
 

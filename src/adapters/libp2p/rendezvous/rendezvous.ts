@@ -90,8 +90,9 @@ export class RelayRendezvous implements Rendezvous {
   }
 
   /**
-   * Makes the watch for a direct connection to a peer. If that connection stalls, either the peer
-   * is gone, or this device has changed networks. Testing the sockets to the relays tells which.
+   * Makes the watchdog of a direct connection to a peer, which notices when pings go unanswered. In
+   * that case either the other peer is gone, or this device has changed networks. Testing the
+   * sockets to the relays tells which: after a change of networks, those are dead too.
    */
   watchDirect(ping: () => void): StallWatch {
     const stalled = (): void => {
@@ -185,6 +186,8 @@ export class RelayRendezvous implements Rendezvous {
       return await options.upgrader.upgradeOutbound(circuit, options)
     } catch (error) {
       circuit.abort(handshakeFailed())
+      // The handshake may have failed because the socket to the relay has died unnoticed, so the
+      // socket is tested.
       socket.doubt()
       throw error
     }

@@ -1,7 +1,8 @@
 /**
  * Turns `--list`, `--collection`, `--team` and `--user` into a filter on keys, for `undo`, `export`
- * and `import`. A *scope* is one list of a collection: `tasks:firm` has the tasks of the team
- * `firm`.
+ * and `import`. A collection has a list for each team or user, which is named after both:
+ * `tasks:firm` has the tasks of the team `firm`. That list, or its part `firm`, is called a *scope*
+ * here, and a *group* in the help texts.
  */
 import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
@@ -80,8 +81,8 @@ const isUnder = (scope: string, list: string): boolean =>
   list.startsWith(scope) && /^([:/]|$)/.test(list.slice(scope.length, scope.length + 1))
 
 /**
- * Tests whether a list is this scope's part of one of the collections. `'all'` leaves out the
- * library's own lists, which begin with `@`.
+ * Returns a test for the lists that belong to one team or user (`scope`) in these collections.
+ * `'all'` means all collections but the library's own, whose names begin with `@`.
  */
 function inScope(scope: string, collections: readonly string[] | 'all'): Selection['has'] {
   return list => {
@@ -92,9 +93,9 @@ function inScope(scope: string, collections: readonly string[] | 'all'): Selecti
 }
 
 function ofTeam(team: string, collection: string | undefined, model: Model | undefined): Selection {
-  // The team 42 and the user 42 have scopes of the same name, so the model must say which
-  // collections are the teams'. That is so only for an id that somebody has chosen (`isChosenId`).
-  // An id that a page has generated looks like no user's name, so all scopes of that name are the
+  // A team named `42` and a user named `42` both have lists that end in `:42`. So if somebody has
+  // chosen the team's id (`isChosenId`), the model must say which collections belong to teams. An
+  // id that a page has generated looks like no user's name, so all lists with that id are the
   // team's, and no model is needed.
   const allOfTeam = (): readonly string[] | 'all' =>
     model?.teamCollections ?? (isChosenId(team) ? failWithoutRules('team') : 'all')
@@ -152,7 +153,7 @@ export function listAndIdOf(key: Uint8Array): readonly (string | undefined)[] {
   return partsOf(owner)?.map(decodeUtf8) ?? decodeUtf8(owner)?.split('/', 1) ?? []
 }
 
-/** A key that stands for the items of a list. */
+/** Makes up the key of an item of this list, for a function that takes a key and not a list. */
 export const someKeyOf = (list: string): Uint8Array => itemKey(utf8(list), Uint8Array.of(0))
 
 /** The selected lists that the cluster has now, with the logs of their documents. */
@@ -165,6 +166,7 @@ export async function* selectedLists(
   do {
     const { names, next, isWhole } = await access.lists(after, signal)
     if (!isWhole) throw ownersAwayError()
+    // An address list is the library's own, with the forwarding addresses of moved entries.
     yield* names.filter(
       name => !isAddressList(name) && selection.has(listAndIdOf(someKeyOf(name))[0] ?? '')
     )

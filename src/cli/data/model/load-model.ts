@@ -2,6 +2,10 @@
  * Loads an app's model for `--model FILE`: imports that module, and builds a `Model` from its
  * exports. A *model* declares the app's collections and their data types, which a command needs in
  * order to decode and edit entries.
+ *
+ * The module can declare them in two ways. It may export the result of `defineModel`, which the
+ * code calls `rules`. Or it may export an object `collections` with the options of each collection
+ * (`listedIn`), perhaps beside the result of `defineTeams` (`rulesIn`).
  */
 import { access } from 'node:fs/promises'
 import modules, { type ResolveHookSync } from 'node:module'

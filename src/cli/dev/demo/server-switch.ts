@@ -1,4 +1,7 @@
-/** Lets the page crash a server of the demo, and start it again. */
+/**
+ * Lets the demo's web page crash one of the demo's servers, and start it again. Each server, or
+ * *edge*, is a process of its own.
+ */
 import { Mutex } from '../../../store/support/mutex.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { EdgeProcess } from './edge-process.ts'

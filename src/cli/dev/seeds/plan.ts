@@ -12,7 +12,9 @@ import type { RunOptions, Simulator } from './simulator.ts'
 
 export interface Plan {
   readonly range: SeedRange
+  /** The options that the runs of all seeds share. */
   readonly common: Omit<RunOptions, 'seed'>
+  /** The time limit of `--hours`, or `Infinity`. */
   readonly forMs: number
 }
 
@@ -83,6 +85,10 @@ function parseFaults(text: string, { faultKinds: kinds, faultSets }: Simulator):
   })
 }
 
+/**
+ * Parses `--only`, which replays a run with just some of its faults. A number names an entry of the
+ * run's schedule of faults, and a word names a kind of fault of messages.
+ */
 function parseOnly(text: string): FaultSelection {
   return items(text).map(item => {
     const fault = messageFaults.find(known => known === item)

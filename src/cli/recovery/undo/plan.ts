@@ -55,11 +55,14 @@ export interface Plan {
   readonly team: ReturningTeam | undefined
   unchanged: number
   /**
-   * The number of shared documents that exist, and are left alone, because their editors would send
-   * all later edits again.
+   * The number of shared documents that still exist, and are therefore left alone. Undoing their
+   * later edits would not last, because each editor that has those edits would send them again.
    */
   documentsLeft: number
-  /** The number of entries that are left out, because they went with the erasure of their user. */
+  /**
+   * The number of deleted entries that do not come back, because they were deleted when their
+   * user's account was erased.
+   */
   erased: number
 }
 
@@ -68,6 +71,7 @@ export interface Planning {
   readonly options: GetOptions
   readonly terminal: Terminal
   readonly formats: KeyFormats
+  /** The contents of the backup. */
   readonly saved: SavedData
   readonly files: LostFiles
   readonly erased: ErasedUsers
@@ -76,6 +80,7 @@ export interface Planning {
   readonly team: string | undefined
   /** True for a key that the operator has selected. */
   readonly hasKey: (key: Uint8Array) => boolean
+  /** True if only deleted entries come back, and existing ones stay as they are. */
   readonly onlyDeleted: boolean
 }
 
@@ -149,7 +154,11 @@ async function isErased({ saved, erased }: Planning, key: Uint8Array): Promise<b
   return (await erased.had([key])).includes(true)
 }
 
-/** Each key of the backup, and each that has been added to one of its lists. */
+/**
+ * Yields the present state of each key to compare. Those are the selected keys of the backup, and
+ * the keys that have been added to its lists since. The lists are scanned first. The backup's keys
+ * that no scan has shown (`unvisited`) are then read by name.
+ */
 async function* currentStates(
   { access, options, saved, key, hasKey }: Planning,
   isDocument: (key: Uint8Array) => boolean
@@ -166,7 +175,8 @@ async function* currentStates(
       if (!isInBackup) saved.reserveMemory(valuesOf(now.siblings)[0]?.length ?? 0)
       yield now
     }
-  // Of the plain keys, only documents count. The items of their logs are compared with them.
+  // A plain key is compared only if it is a shared document. An item of a list is compared unless
+  // it is an edit in a document's log, which `planUndo` handles together with that document.
   const isCompared = (one: Uint8Array): boolean =>
     partsOf(one) === undefined ? isDocument(one) : documentOf(one) === undefined
   const keys = [...unvisited.values()]
@@ -203,8 +213,8 @@ async function changeOf(planning: Planning, now: Current): Promise<Change | unde
   const moved = (value: unknown): unknown =>
     moves.size === 0 ? value : JSON.parse(withMovedPaths(JSON.stringify(value), moves))
   const after = moved(saved)
-  // A CRDT is edited back, and so is a typed entry whose files have moved. Any other key gets the
-  // backup's bytes.
+  // An entry with a data type (a CRDT) goes through `editedBack`, and so does an entry with a codec
+  // if its files have moved. Any other key gets the backup's bytes.
   const needsEdit = format !== undefined && (format.type !== undefined || moves.size > 0)
   const values = needsEdit
     ? editedBack(format, backedUp, now.siblings, { value: after, conflicts, moved })
@@ -229,7 +239,8 @@ function formatOf(
   if (name === undefined) return undefined
   const format = formats.of(key)
   const { error, issues } = format?.read(backedUp) ?? {}
-  // The backup may be older than a stricter schema.
+  // The backup may be older than the app's schema, and break it (`issues`). Its value must come
+  // back all the same, so the schema is then not checked.
   if (format !== undefined && error === undefined) return issues ? format.unchecked() : format
   const inferred = inferredOptions(valuesOf([...backedUp, ...now]))
   return inferred && new EntryFormat(inferred, formats.clusterNames, name)
@@ -270,8 +281,9 @@ function editedBack(
   const base = readable.length === 0 ? backedUp : readable
   const areAllReadable = readable.length > 0 && readable.length === valuesOf(now).length
   try {
-    // An edit that changes nothing gives no bytes. The base is then written as it is, unless the
-    // key has just those siblings already.
+    // `edit` gives no bytes if `base` has the wanted value already. If `base` is all that the key
+    // has now, nothing needs writing. Otherwise the key is deleted or has unreadable siblings, so
+    // `base` itself is merged and written.
     let bytes = format.edit(base, value) ?? (areAllReadable ? undefined : format.merge(base))
     const state = (): Siblings => (bytes === undefined ? base : [siblingOf(bytes)])
     // A conflict's losing value may name a file that comes back under a new path. Such a conflict

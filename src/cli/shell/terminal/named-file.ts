@@ -1,6 +1,6 @@
 /**
- * Files that a person names on the command line: read from the terminal's folder, with a sentence
- * when that fails.
+ * Resolves and reads the files that a person names on the command line. A relative path starts at
+ * the command's working folder, and a failure is explained in plain words.
  */
 import { existsSync } from 'node:fs'
 import { open } from 'node:fs/promises'
@@ -31,8 +31,8 @@ export function namedPath(terminal: Terminal, name: string): string {
   const beginsAtHome = /^~([\\/]|$)/.test(name)
   if (mistake === undefined) return beginsAtHome ? join(homedir(), name.slice(1)) : path
   const message = `The path ${JSON.stringify(name)} has ${mistake}. Correct it, or, if that is really its name, create it first.`
-  // The cause does not quote the name, so it can be shown where a secret may have been given in
-  // place of a name.
+  // The message quotes the name, but the cause does not. A user may give a secret in place of its
+  // file's name, so the callers that read secrets show only the cause.
   throw new StoreError('ERR_USAGE', message, { cause: new Error(`its name has ${mistake}`) })
 }
 

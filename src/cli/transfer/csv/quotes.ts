@@ -1,7 +1,8 @@
 /**
- * The rule for quotes in imported CSV. It is as strict as RFC 4180, since a stray quote swallows
- * the rows after it. The one exception is a *bare* quote in a cell that does not begin with one, as
- * in `5" pipe`, because that swallows nothing.
+ * The rule for quotes in imported CSV. It is as strict as RFC 4180, because a stray quote at the
+ * start of a cell makes the parser read the following rows as part of that cell. The one exception
+ * is a *bare* quote, in a cell that does not begin with a quote, as in `5" pipe`. Such a quote
+ * opens nothing, so it is taken as text.
  */
 import { CsvError, type Options } from 'csv-parse'
 
@@ -11,8 +12,9 @@ interface RawRow {
 }
 
 /**
- * Options that give each row to `take`. The parser's `relax_quotes` also lets text follow a closing
- * quote, so the text of a row is checked here.
+ * Returns options for `csv-parse` that allow bare quotes, and pass each row to `take`. The option
+ * `relax_quotes` allows them, but it also lets text follow a closing quote, as in `"a"b`. So the
+ * raw text of each row with a quote is checked against a stricter regular expression.
  */
 export function withBareQuotes(
   options: Options,

@@ -1,4 +1,7 @@
-/** Parses and validates the rows below the header of a CSV file. */
+/**
+ * Parses and validates the rows below the header of a CSV file, for `dynamesh import`.
+ * `header.isQuoted` is true for a file whose program has put its texts in quotes.
+ */
 import { CsvError, parse } from 'csv-parse'
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { recordCharactersMax } from '../limits.ts'
@@ -21,7 +24,10 @@ const totalLabel = /^(grand total|totals?|totale|totaal|sum|summe|gesamt):?$/i
 const scientificNotation = /^\d([.,]\d+)?E\+\d\d$/
 const isFilled = (cell: string): boolean => cell.trim() !== ''
 
-/** Leaves empty rows out. Throws `ERR_VALUE_MALFORMED` where no further row can be found. */
+/**
+ * Yields the rows that are not empty. Throws `ERR_VALUE_MALFORMED` for a fault of the whole file,
+ * such as an unclosed quote, after which no further row can be found.
+ */
 export async function* csvRows(chunks: AsyncIterable<string>, header: Header): AsyncIterable<Row> {
   let count = 0
   let last = undefined as Row | undefined
@@ -73,8 +79,8 @@ async function* parsedRows(
   let charactersToSkip = header.offset
   let unfinishedRowCharacters = 0
   const parser = parse(
-    // The rows come by a callback, because a stream would drop those before a fault. Lines are
-    // counted here, because the parser counts CRLF in a cell as two.
+    // The rows come by a callback, because a stream that fails drops the good rows that it has
+    // buffered. Lines are counted here, because the parser counts CRLF in a cell as two.
     withBareQuotes(header.options, cells => {
       rows.push({ cells, line })
       line += 1 + lineBreaksIn(cells.join())

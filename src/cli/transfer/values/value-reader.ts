@@ -1,14 +1,17 @@
 /**
- * Type coercion for `dynamesh import`: makes the value of a field from a cell, or from JSON of
- * another type. What cannot be converted is passed on, so that the model refuses it in its own
- * words.
+ * Type coercion for `dynamesh import`. It turns a cell of a table, or a JSON value of the wrong
+ * type, into the value that a field of the app's model needs, such as the text `"12"` into the
+ * number 12. A value that cannot be converted is passed on unchanged, so that the model refuses it
+ * with its own error message.
  *
- * The model's types are known only by probing (`field.ts`). A field *takes* a value that passes its
- * validation, and *expects* one that also has the type that the app means. Its *fallback* is its
- * default value, and a *flag* is a boolean.
+ * The importer learns a field's type by trying values on it (`field.ts`):
+ * - `field.takes(value)` is true if the value passes the field's validation.
+ * - `field.expects(value)` is true if the value also has the type that the app means.
+ * - `field.fallback` is the field's default value, and `field.empty` is what an empty cell gives.
  *
  * `fromCell` and `fromJson` both lead to `#read`, which chooses the type. `#number`, `#date`,
- * `#json` and `flagOf` then parse the text, and refuse a text that can be read in two ways.
+ * `#json` and `flagOf` (a *flag* is a boolean) then parse the text, and refuse a text that can be
+ * read in two ways.
  */
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import { parseJson } from '../../data/entries/json-value.ts'
@@ -26,7 +29,10 @@ export interface Target {
   readonly field: Field
   /** What `--type` says. */
   readonly kind?: Kind | undefined
-  /** True for JSON that the app has not written, whose types may differ from what it expects. */
+  /**
+   * True for a row that another program has written, as opposed to a record of `dynamesh export`.
+   * Its types may differ from the model's, so a value is converted unless the field `expects` it.
+   */
   readonly isForeign?: boolean
 }
 
@@ -58,6 +64,7 @@ const phoneNumberStart = /^(\+|0\d)/
 const nullWords = /^(null|\\N)$/i
 
 export class ValueReader {
+  /** Decides an ambiguous cell, such as `01/02/2027`, by the other cells of its column. */
   readonly spellings: Spellings = new Spellings()
   /** Columns whose dates have stayed as they were typed, because their field takes any text. */
   readonly datesAsText: Set<string> = new Set()
@@ -176,6 +183,7 @@ export class ValueReader {
     if (Array.isArray(field.fallback) && !text.startsWith('[')) return wordsOf(cell)
     if (defaultType !== 'string' && jsonStart.test(text)) return this.#json(cell)
     const date = writtenDate(text)
+    // A field that takes `Date.now()` accepts numbers, even if its default is no number.
     const isForNumbers = defaultType === 'number' || field.takes(Date.now())
     // A spreadsheet may have turned a price like 1.5 into a date. So a field for numbers gets a
     // date only if the date has a time zone's offset, which no such accident has.
@@ -285,7 +293,8 @@ export class ValueReader {
     if (timeMs === undefined || otherMs !== undefined)
       throw misread(cell, 'is ambiguous, because the clocks change then; add an offset like +01:00')
     const instant = new Date(timeMs).toISOString()
-    // A database without a type for days gives each the time of midnight.
+    // The field gets the first form that it takes. A database without a type for days exports each
+    // day with the time of midnight, so such a value may also become the plain day.
     const forms = [instant, timeMs, ...(date.time === '00:00:00.000' ? [day] : [])]
     return typeof field.fallback === 'number'
       ? timeMs

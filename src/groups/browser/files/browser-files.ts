@@ -69,7 +69,10 @@ export function browserFiles(options: GroupFilesOptions): GroupsFeature<'files',
   return feature
 }
 
-/** Names the storage that has the files of a group's set-aside edits. It is no real link. */
+/**
+ * Makes up a link that names the storage for the files of set-aside edits (see `ofEdits`). Storages
+ * are named after links, but nobody can join by this one.
+ */
 const setAsideLinkOf = ({ id, invite }: GroupRecord): Invite => ({
   ...invite,
   cluster: `set-aside-${id}`
@@ -160,7 +163,8 @@ class BrowserFiles implements FeatureHooks {
   }
 
   /**
-   * Moves the files of a second storage of the group, that of the link `old`, into the group's own.
+   * This device can have a second storage for a group, named after another of the group's links,
+   * `old`. This moves the files of that storage into the group's main one.
    */
   async merge(record: GroupRecord, old: Invite): Promise<void> {
     const hasUnsent = await this.#withDevice(old, from =>
@@ -168,8 +172,9 @@ class BrowserFiles implements FeatureHooks {
     )
     await deleteMemory(this.#memoryOf(old))
     await this.#change(record, latest => ({
-      // The new album must take over the files of `old` too. `withLeftLinks` sees to that for a
-      // member. But it knows only the links of a storage that is kept, and a viewer's storage is
+      // The current album must also take over the files in the album of `old`, so `old` must be in
+      // `earlierLinks`. For a member who can write, `withLeftLinks` puts it there. But that method
+      // finds only the earlier links of a storage that is still in use, and a viewer's storage is
       // deleted at each new link. So a read-only `old` is added here.
       ...(isReadOnly(old) && withEarlierLinks(latest, [old])),
       ...(hasUnsent && { hasUnsentFiles: true })
@@ -218,10 +223,11 @@ class BrowserFiles implements FeatureHooks {
         ...link,
         invite: inviteOf(link.invite)
       })),
-      // The garbage collection trusts a founder to have seen each entry since the group began, and
-      // so keeps fewer files in doubt. The record also calls a device the founder if it has made a
-      // replacement link (`hasMoved`). Such a device may have missed entries of the old link, so it
-      // is no founder here.
+      // The group's founder has seen each entry since the group began. So her garbage collection
+      // may release a file without a reference, where another device keeps the file in case its
+      // entry is still on the way. `record.isFounder` is also true for a device that has only made
+      // a replacement link (`hasMoved`). Such a device may have missed entries of the old link, so
+      // it is no founder here.
       isFounder: record.isFounder && record.hasMoved !== true,
       onCarried: relays => this.#saveCarriedRelays(record, relays),
       onTakenOver: () => this.#saveTakenOver(record)
@@ -247,6 +253,10 @@ class BrowserFiles implements FeatureHooks {
     })
   }
 
+  /**
+   * True if the files have work that needs the group's peer to run: files to carry between relays,
+   * unsent files, or an earlier link's album to take over.
+   */
   async needsPeer(record: GroupRecord): Promise<boolean> {
     const { invite, hasUnsentFiles, earlierLinks = [], carriedRelays = [] } = record
     if (isReadOnly(invite)) return false

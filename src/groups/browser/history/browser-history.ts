@@ -27,6 +27,7 @@ export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
     const flush = (peer: Peer): Promise<undefined> => history.flush(peer).then(() => undefined)
     return {
       calls: { keep: history.keep },
+      // This `record` is no record of a change, but the row that the browser stores for the group.
       started: (record, peer) => {
         history.started(peer, {
           signing: signingOf(record),

@@ -1,6 +1,7 @@
 /**
- * Reads and writes an app's *entries* from a page. An entry holds the state of one group's push
- * notifications (`entry.ts`). Each change is broadcast to all tabs.
+ * Stores the state of a browser's push notifications in IndexedDB. There is one *entry* for each
+ * group (`entry.ts`), which has nothing to do with the entries of a collection. Each change is
+ * broadcast to all tabs.
  */
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { webOrigin } from '../../../adapters/system/web-origin.ts'
@@ -15,7 +16,10 @@ export class Entries {
   readonly #database: string
   readonly #channelName: string
 
-  /** `database` is the name of the app's `GroupRecords`. */
+  /**
+   * `database` is the name of the database with the app's groups. The entries of all apps at an
+   * origin share one store, in which that name tells them apart.
+   */
   constructor(database: string) {
     this.#database = database
     this.#channelName = `${database}-notifications`

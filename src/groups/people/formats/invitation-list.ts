@@ -8,6 +8,9 @@
  *
  * An invitation that has ended stays listed as a tombstone until it would have expired. If a relay
  * is restored from a backup in which it was still open, an owner then ends it there again.
+ *
+ * An invitation's state (open, claimed or ended) is in its *register*, a compare-and-swap document
+ * at a relay. The guest *claims* the invitation by writing there, which uses it up.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Invitation } from '../../api/people.ts'
@@ -18,14 +21,12 @@ import type { InvitationEntry, Roster } from './roster.ts'
 export const openInvitationsMax = 100
 
 /**
- * An invitation with its fields decrypted, as an owner sees it. The link that the guest was sent is
- * not among them, so an owner cannot claim the invitation by these.
+ * An invitation with its fields decrypted, as an owner sees it. It does not include the link that
+ * the guest was sent, so these fields do not let an owner claim the invitation in her place.
  */
 export interface OwnedInvitation extends Omit<InvitationEntry, 'hiddenName' | 'hiddenSecrets'> {
   readonly name: string
-  /**
-   * The secret that opens the invitation's *register*, its compare-and-swap document at a relay.
-   */
+  /** The secret that opens the invitation's register. */
   readonly access: string
   /** Authenticates what is written into that register (`../invitations/invitation-register.ts`). */
   readonly token: string
@@ -43,7 +44,9 @@ export interface Claim {
   readonly state: 'claimed'
   /** The id of the person who has come. Her own device has made her key. */
   readonly person: string
+  /** Is made with the invitation's key, and so shows that she has the link. */
   readonly signature: string
+  /** A MAC, which shows that she knows the invitation's `token`. */
   readonly proof: string
 }
 

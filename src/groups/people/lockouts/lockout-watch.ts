@@ -19,7 +19,8 @@ import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
- * `min` limits the reads that a thief can cause by writing markers. `max` is the polling interval.
+ * The time between two reads of the requests. A stolen device can write markers too, so `min`
+ * limits the reads that a thief can cause. `max` is the polling interval.
  */
 const readEveryMs = { min: 5000, max: 300_000 } as const
 const markerText = 'a lockout waits'
@@ -99,7 +100,8 @@ async function watchMarker(
   onWrite: () => void,
   signal: AbortSignal
 ): Promise<void> {
-  // A watch starts the peer's engine, which must not delay the page's stored rows.
+  // A watch starts the peer's engine, which would compete with the page's first display of its
+  // stored data. So the watch waits until the group's state is known.
   await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, signal)
   const from = markerItemOf(group)
   for await (const { entries } of peer.watchRange(directoryList, { from, to: `${from}~`, signal }))

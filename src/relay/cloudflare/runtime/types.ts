@@ -1,6 +1,9 @@
 /**
  * The parts of Cloudflare's runtime that the relay uses. They are declared here, so that an app
  * needs no package with Cloudflare's types.
+ *
+ * An *object* here is a Durable Object: one named instance of a class, with its own storage. When
+ * it is idle, it *hibernates*, which means that it loses its memory while its WebSockets stay open.
  */
 
 export interface WorkerSocket extends WebSocket {

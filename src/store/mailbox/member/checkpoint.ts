@@ -16,7 +16,10 @@ export interface Checkpoint {
   readonly names: readonly string[]
   /** The summary of the newest segment. */
   readonly summary: Summary | undefined
-  /** The replica's digest when it was equal to this listing, or empty if it never was. */
+  /**
+   * The hash of the whole replica at a moment when it had exactly the entries of these segments, or
+   * empty if there was no such moment. While the replica has this hash, nothing needs uploading.
+   */
   readonly localDigest: string
 }
 
@@ -29,9 +32,11 @@ export const checkpointRow = rowCodec('the checkpoint of a mailbox', {
 export const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
 
 /**
- * The suffix of a second row beside a checkpoint. That row has the name of the newest *settled*
- * segment: one that is so old that the group has it for sure, even if this member is removed now.
- * `groups/people/edits/uploaded-entries.ts` reads the row.
+ * The suffix of a second row beside a checkpoint, which has the name of the newest *settled*
+ * segment. When a group's owner removes a member, she moves the group to a new mailbox, and a
+ * segment that was uploaded to the old one at the last moment is left behind. A settled segment is
+ * old enough to be safe from that. `groups/people/edits/uploaded-entries.ts` reads the row, to tell
+ * a removed member which edits the group may lack.
  */
 export const settledSuffix = '-settled'
 

@@ -56,8 +56,8 @@ export class Differences {
   #cachedBytes = 0
   #needsScan = true
   /**
-   * The place of an entry that the replica has lost, from the new download until it is back
-   * (`#recoverLost`).
+   * Is set while the mailbox is downloaded again because the replica has lost an entry
+   * (`#recoverLost`). It is that entry's place, and is cleared when the entry is back.
    */
   #lostPlace: string | undefined
 
@@ -82,7 +82,8 @@ export class Differences {
     const { recent, small, large, deletes } = this.#pending
     yield* recent.values()
     yield* small.values()
-    // A refusal ends an upload, so the value that is least likely to fit comes last.
+    // If the relay refuses an entry for lack of space, the upload ends there. So the largest
+    // values, which are least likely to fit, come last.
     yield* [...large.values()].sort((a, b) => a.bytes - b.bytes)
     yield* deletes.values()
   }
@@ -183,12 +184,12 @@ export class Differences {
 
   /**
    * Handles an entry that the replica has merged and now lacks, as after a damaged row. The first
-   * time, this forgets the checkpoint, and throws to end the round. The next round then downloads
-   * the whole mailbox again, which brings the entry back.
+   * time, this forgets the checkpoint, and throws to end the present sync with the mailbox. The
+   * next sync then downloads the whole mailbox again, which brings the entry back.
    *
    * An entry that is missing even then is a grave (the remains of a tombstone) that this device has
-   * no space for. It is dropped from the index of the mailbox, so that the download is not repeated
-   * for ever.
+   * no space for. It is dropped from `contents`, this device's index of the mailbox, so that the
+   * download is not repeated for ever.
    */
   #recoverLost(place: string, contents: Contents): void {
     if (this.#lostPlace !== undefined) return contents.drop(place)

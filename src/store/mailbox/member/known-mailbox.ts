@@ -27,10 +27,7 @@ import {
 import { Contents } from './contents.ts'
 import { decodeManifest, encodeManifest, type Manifest } from './manifest.ts'
 
-/**
- * The age from which a segment can be settled (see `settle`). It is far longer than a group's owner
- * takes from fetching the mailbox to announcing a new link.
- */
+/** A segment must be this old before `settle` counts it as having reached the group for sure. */
 const settlingMs = 5 * 60_000
 
 export function storedBytesOf(names: readonly string[]): number {
@@ -121,14 +118,17 @@ export class KnownMailbox {
   }
 
   /**
-   * Marks the checkpoint's segments as *settled*, if the newest of them is old enough. A settled
-   * segment has reached the group for sure, which one that the relay has merely acknowledged may
-   * not have. To remove Cy, Ada downloads the mailbox, and then announces a new link, which has a
-   * new mailbox. If Cy uploads between those two steps, the group never gets that edit. His device
-   * uses the mark to tell him which of his edits may be lost
-   * (`groups/people/edits/uploaded-entries.ts`).
+   * Marks the checkpoint's segments as *settled*, which means that they have reached the group for
+   * sure, if the newest of them is `settlingMs` old.
    *
-   * So call this only just after the roster has shown that this device's link is still the newest.
+   * That the relay has acknowledged a segment is not enough. To remove Cy, Ada downloads the
+   * mailbox, and then announces a new link, which has a new mailbox. If Cy uploads between those
+   * two steps, the group never gets that edit. His device uses the mark to tell him which of his
+   * edits may be lost (`groups/people/edits/uploaded-entries.ts`).
+   *
+   * Ada's two steps take far less than `settlingMs`. So if a segment is that old and no new link
+   * has been announced, any later removal will download it. Therefore call this only just after the
+   * roster has shown that this device's link is still the newest.
    */
   settle(): void {
     const { names, summary } = this.#checkpoint
@@ -156,7 +156,8 @@ export class KnownMailbox {
         ? { type: 'put', key, value: encodeManifest(manifest) }
         : { type: 'delete', key }
     })
-    // A round that fails before `open` must not overwrite the stored checkpoint with an empty one.
+    // `save` is also called after a sync that has failed before `open` read the stored checkpoint.
+    // The checkpoint is then still the empty one, which must not overwrite the stored one.
     if (checkpoint !== (this.#savedCheckpoint ?? noCheckpoint))
       batch.push({
         type: 'put',

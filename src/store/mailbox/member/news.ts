@@ -45,6 +45,8 @@ export class News {
    */
   takeListing(known: readonly string[]): readonly string[] | undefined {
     let names = known
+    // Each append names the digest of the listing that it was made on (`previous`), and applies
+    // only to that listing. It adds one segment, and removes those whose numbers are in `replaces`.
     for (const { previous, replaces, name } of this.#changes)
       if (previous === listingDigest(names))
         names = [...names.filter(kept => !replaces.includes(segmentNumberOf(kept))), name]

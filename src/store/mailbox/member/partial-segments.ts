@@ -43,7 +43,8 @@ export class PartialSegments {
     const start = await this.#storedPrefix(name)
     const isWhole = start.length >= segmentBytesOf(name)
     const rest = isWhole ? new Uint8Array() : await this.#download(name, start.length)
-    // If no bytes of this segment are stored, `rest` is all of it.
+    // `#download` may have stored rows too. If there are none even now, `rest` is the whole
+    // segment.
     if (rest === undefined || this.#offsets?.has(name) !== true) return rest
     const segment = concatBytes(start, rest)
     if (isIntact(name, segment)) return segment

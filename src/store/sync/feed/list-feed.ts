@@ -1,14 +1,18 @@
 /**
  * A list's change feed as an async iterator of pages, for readers inside the running peer. The
- * protocol's *follower* fetches the pages from an owner of the list
- * (`dynamo/protocol/feed/follower.ts`). This file adds two things.
+ * pages come from a *follower*, the protocol's state machine that fetches them from an owner of the
+ * list (`dynamo/protocol/feed/follower.ts`). It has nothing to do with a tab that follows a leader.
  *
- * 1. It leaves out pages that tell the reader nothing new.
- * 2. It survives the loss of the peer's storage. The peer then opens the storage again and restarts
- *    its engine, which the code calls a new *run*. The reader gets an empty page that is not
- *    current, and the feed goes on from the same position with a follower of the new run.
+ * A page is *current* if the reader has caught up with the owner. A *position* is where a reader
+ * resumes: a cursor and, during a reset, the last item that it has got. A *reset* is a full listing
+ * of the list. A feed begins with one if it has no usable cursor.
  *
- * A *reset* is a full listing of the list. A feed begins with one if it has no usable cursor.
+ * This file adds two things to the follower:
+ *
+ * - It leaves out pages that tell the reader nothing new.
+ * - It survives the loss of the peer's storage. The peer then opens the storage again and restarts
+ *   its engine, which the code calls a new *run*. The reader gets an empty page that is not
+ *   current, and the feed goes on from the same position with a follower of the new run.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -166,6 +170,9 @@ class Feed implements ListFeed {
     if (this.#position !== 'now' || cursor.length > 0 || isCurrent)
       this.#position = { cursor, last }
     this.#lastPage = { ...page, items: [] }
+    // A page without items is still news if it begins a reset, moves the cursor, or changes
+    // `isCurrent`. A current page is also news if it comes from another owner, or if `isOrphaned`
+    // has changed, which says that the owner has never received the list and may lack items.
     const isSame = isCurrent === previous.isCurrent && equalBytes(page.cursor, previous.cursor)
     const isOtherSource = page.owner !== previous.owner || page.isOrphaned !== previous.isOrphaned
     const isNew = items.length > 0 || reset || !isSame || (isCurrent && isOtherSource)
@@ -180,7 +187,12 @@ class Feed implements ListFeed {
     }
   }
 
-  /** @throws `ERR_FORBIDDEN` */
+  /**
+   * False once the present follower must end: the feed has ended, a reset was requested, or the
+   * peer has a new run. It also consumes the pending notification.
+   *
+   * @throws `ERR_FORBIDDEN` if the peer's ticket no longer grants the list
+   */
   #shouldContinue(run: Run): boolean {
     this.#isNotified = false
     if (this.#hasEnded || this.#mustReset || run !== this.#peer.run) return false

@@ -1,6 +1,10 @@
 /**
- * A *span* is a half-open interval of a list's keys. Spans say which items are loaded, complete or
- * followed. Keys appear here as their names ({@link toMapKey}), which compare as the bytes do.
+ * A *span* is a half-open interval of a list's keys. A device often has only a part of a list, and
+ * uses spans to say which part it has loaded, has completely, or watches.
+ *
+ * A key appears here as its *name*, which is its bytes as a string ({@link toMapKey}). Names
+ * compare as the bytes do. A range of a list is read in *pages*, and a page's `next` is the item at
+ * which the following page continues, or `undefined` at the end of the range.
  */
 import { concatBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -26,7 +30,10 @@ export function spanOf({ list, from, to }: Bounds): Span {
   }
 }
 
-/** Where the page after an item begins, or in reverse, where it ends. */
+/**
+ * Returns the `next` of a page whose last item is `item`. Forwards, that is the smallest item after
+ * it. In reverse it is `item` itself, because it becomes the range's exclusive upper bound.
+ */
 export function nextAfter(item: Uint8Array, reverse: boolean): Uint8Array {
   return reverse ? item.slice() : concatBytes(item, Uint8Array.of(0))
 }
@@ -38,8 +45,10 @@ export function pageSpan(range: CheckedRange, next: Uint8Array | undefined): Spa
 }
 
 /**
- * The span that a page and the earlier pages of its read have covered. Two pages may each be
- * complete as of a moment of its own, and lack together what was added between those moments.
+ * Returns the span from the start of a read's first page to the end of this page. A read of several
+ * pages is complete only if this whole span is. It is not enough that each page is complete: if the
+ * device had all of A to M on Monday and all of N to Z on Friday, it may lack an item B from
+ * Wednesday, and show a state that the list never had.
  */
 export function readSpan(range: CheckedRange, next: Uint8Array | undefined): Span {
   return pageSpan({ ...range, ...range.firstPage }, next)
@@ -49,7 +58,10 @@ export function isIn({ from, before }: Span, name: string): boolean {
   return from <= name && name < before
 }
 
-/** True if one of the spans has all of `wanted`. Two that meet do not count as one. */
+/**
+ * True if a single one of the `known` spans contains the given span. Two adjacent spans do not
+ * count as one, for the reason given at `readSpan`.
+ */
 export function isCovered(known: readonly Span[], { from, before }: Span): boolean {
   return from >= before || known.some(span => span.from <= from && before <= span.before)
 }

@@ -2,18 +2,21 @@
  * Persists the outbox, the queue of this device's own writes, by group commit: one commit is in
  * flight at a time, and all changes that are made meanwhile share the next one.
  *
+ * An *entry* is one write in the outbox. It is `waiting` until the owners acknowledge it, and then
+ * `delivered`. A delivered entry may be *retained* for a while, so that the device can send it
+ * again if the owners lose it.
+ *
  * Each entry has one storage row (`entry-row.ts`). `update` marks an entry as dirty, and the next
  * commit writes or deletes its row, according to the entry's state at that time. Three things are
  * atomic, so that a crash neither loses nor repeats a write:
  *
- * - An entry that replaces earlier ones (`coalescing.ts`) is stored as their rows are deleted.
+ * - A new entry can replace earlier ones of its key (`coalescing.ts`). The commit that stores its
+ *   row also deletes theirs.
  * - The entries of a batch are stored together.
  * - An entry is stored with its `callRecords`, which deduplicate its calls (`taken-calls.ts`).
  *
- * While many puts are in flight, as in an import, rows are written behind (`DelayedRows`).
- *
- * An entry is `waiting` until the owners acknowledge it, and then `delivered`. A delivered entry
- * may be *retained* for a while, so that the device can send it again if the owners lose it.
+ * While many puts are in flight, as in an import, a row is written only after a delay
+ * (`DelayedRows`), by which time it is often no longer needed.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -35,8 +38,9 @@ import { hasProvisionalDots } from './provisional.ts'
 import type { DeduplicationTable } from './taken-calls.ts'
 
 /**
- * The write-behind delays while many puts are in flight. A `sent` entry is usually acknowledged
- * within its delay, and a `delivered` one is evicted by later writes. Either saves writing a row.
+ * The delays of rows while many puts are in flight. `sent` is for a waiting entry that has been
+ * sent, which the owners usually acknowledge within the delay. `delivered` is for a retained entry,
+ * which later writes usually evict within the delay. In both cases the row is never written.
  */
 const delayMs = { sent: 50, delivered: 2000 } as const
 
@@ -64,8 +68,9 @@ interface RowUpdate {
 
 export class OutboxRows {
   /**
-   * When a commit last ended, for the idle timeouts of calls. While a commit is in flight, it is
-   * the time by which a commit of that size should end.
+   * The last sign of progress, from which the idle timeouts of calls count. It is the time at which
+   * the last commit ended. While a commit is in flight, it lies in the future, at the time by which
+   * a commit of that size should end.
    */
   progressMs = -Infinity
   readonly #dependencies: RowDependencies
@@ -112,8 +117,9 @@ export class OutboxRows {
   }
 
   /**
-   * Loads each entry's second row, if it has one. That row holds what the user has changed, for
-   * when the servers reject the whole value (`change-row.ts`). Rows without an entry are deleted.
+   * Loads each entry's second row, if it has one (`change-row.ts`). The first row has the whole
+   * value. The second says which part of it the user has changed, which is needed if the servers
+   * reject the whole value. A second row whose entry is gone is deleted.
    */
   async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
     const { storage } = this.#dependencies
@@ -150,8 +156,9 @@ export class OutboxRows {
   }
 
   /**
-   * Like {@link update}, but with a write-behind delay. A row that is on the disk already must not
-   * stay outdated, so it does not wait.
+   * Like {@link update}, but with a delay for a retained entry, and for a waiting entry that has
+   * been sent (`mayBeStoredElsewhere`). A row that is on the disk already must not stay outdated,
+   * so it does not wait.
    */
   updateLater(entry: OutboxEntry): void {
     const isDelivered = entry.stage === 'delivered'
@@ -205,10 +212,10 @@ export class OutboxRows {
       ...this.takeReplaced(earlier),
       ...(isOnDisk ? [earlier] : [])
     ]
-    // An entry can turn up among those that it replaces. Say that entry A is being sent, and the
-    // caller retries the same write past the outbox. That retry, B, is acknowledged first, and
-    // replaces A. Then A is acknowledged, and replaces B, with all that B had replaced. A must not
-    // delete its own row.
+    // `later` can be among the entries that `earlier` had replaced. Say that entry A is being sent,
+    // and the caller retries the same write in a way that bypasses the outbox's queue. That retry,
+    // B, is acknowledged first, and replaces A. Then A is acknowledged, and replaces B. So A
+    // inherits all that B had replaced, which includes A. It must not delete its own row.
     const others = all.filter(entry => entry !== later)
     this.#clearDirty(earlier)
     if (others.length > 0) this.#replaced.set(later.number, others)

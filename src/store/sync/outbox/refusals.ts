@@ -66,8 +66,8 @@ const reasons: { readonly [Each in RefusalReason]: readonly [code: ErrorCode, me
 }
 
 /**
- * Returns an entry's public id. Its number alone would not do, because a later run may give that to
- * another entry.
+ * Returns an entry's public id, which is its request id and its number in the outbox. The number
+ * alone would not do, because after a restart of the peer another entry may get the same number.
  */
 export function idOf({ request, number }: OutboxEntry): string {
   return `${request}-${number}`

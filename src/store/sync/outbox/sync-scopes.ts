@@ -57,8 +57,11 @@ function listScope(list: Uint8Array): string {
 }
 
 /**
- * Returns the name of a pseudo-scope that is `'saving'` while the scope `name` is being cleared. A
- * clear affects every key of a list, and this one name saves naming them all.
+ * Returns the name of a pseudo-scope that is `'saving'` while the scope `name` is being cleared.
+ *
+ * While Ada clears the list `tasks`, each of its keys must show `'saving'` too, but marking them
+ * one by one would take a name for each key. So only this one name is marked. A tab that is asked
+ * for a key's state also looks up `clearOf` for each scope that encloses the key.
  */
 export function clearOf(name: string): string {
   return `!${name}`

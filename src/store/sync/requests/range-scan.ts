@@ -66,7 +66,8 @@ export class RangeScan {
     this.remaining = reverse
       ? { ...this.remaining, before: key }
       : { ...this.remaining, from: concatBytes(key, zeroByte) }
-    // A large item is read by itself, so its source may differ from that of its page.
+    // A large item is fetched by a request of its own, which other peers may have answered than
+    // those that answered for the rest of the page.
     this.addSource(from, replied)
     if (!hasValue(record)) return
     this.items.push({ key, record })

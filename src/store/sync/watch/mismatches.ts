@@ -54,6 +54,7 @@ export class Mismatches {
     dependencies.signal.addEventListener('abort', () => this.#cancelRound?.())
   }
 
+  /** Notes whether a key is mismatched now. For a new mismatch, the wait for a read begins. */
   readonly track = (name: string, isMismatched: boolean): void => {
     if (!isMismatched) return void this.#mismatches.delete(name)
     if (this.#mismatches.has(name)) return
@@ -63,10 +64,13 @@ export class Mismatches {
   }
 
   /**
-   * Reads the mismatched keys up to `lastName`, which a reset has reached. A reset lists no deleted
-   * items, so this is how a watch gets the tombstones of items that were deleted meanwhile. Later
-   * keys are not read yet, because their page may still end the mismatch. There can be many of
-   * them: a new member's replica may be thousands of items ahead of its watch.
+   * Is called during a reset, whose pages have come as far as the key `lastName`. It reads the
+   * mismatched keys up to there from a quorum. A reset lists no deleted items, so this is how a
+   * watch gets the tombstones of items that were deleted meanwhile.
+   *
+   * Later keys are not read yet, because a later page may still end their mismatch. Reading them
+   * could also be costly: the replica of a new member may have thousands of items that the feed has
+   * not sent to the watch yet.
    */
   readFromQuorum(lastName: string): Promise<void> {
     const passed = [...this.#mismatches.keys()].filter(name => name <= lastName)
@@ -99,7 +103,8 @@ export class Mismatches {
 
   async #readAll(names: readonly string[], needsAllOwners: boolean): Promise<void> {
     const { peer, signal } = this.#dependencies
-    // A read of the own replica may be answered from memory, within the same task.
+    // A read of this peer's own replica may be answered from memory, without yielding to the event
+    // loop. So the loop pauses by itself whenever its time slice is over.
     const slice = new TimeSlice(peer.run.clock)
     for (let start = 0; start < names.length && !signal.aborted; start += concurrentReadsMax) {
       const paused = slice.pauseIfOver()
@@ -111,12 +116,14 @@ export class Mismatches {
   }
 
   /**
-   * Reads one mismatched key. The answer reaches the watch through the local view, as that of any
-   * read does, and cannot remove a recent write there.
+   * Reads one mismatched key. The answer can reach the watch in two ways.
    *
-   * Only an answer of all owners is applied here, and replaces the item. If one owner is away, it
-   * may be the only one that has the write, so the write stays on the screen. A full replica shows
-   * what it stores, so its own answer is enough.
+   * Like the answer to any read, it is merged into the local view. That delivers Ben's tombstone,
+   * but a merge cannot remove a recent write that the answer merely lacks, such as Ada's lost one.
+   *
+   * So with `needsAllOwners`, the answer also replaces the item, provided that all owners have
+   * replied. An owner that is away may be the only one that has Ada's write, so the write then
+   * stays on her screen. A full replica shows what it stores, so its own answer is enough.
    */
   async #read(name: string, needsAllOwners: boolean): Promise<void> {
     const { peer, items } = this.#dependencies
