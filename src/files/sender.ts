@@ -2,9 +2,12 @@
  * Drains a device's durable queue of file uploads, copies and deletes (`file-queue.ts`), oldest
  * first and one at a time, with backoff. A lock lets only one tab send. A *row* is the stored
  * metadata of one file or delete (`device.ts`). The *remote* is the server or relay that takes the
- * files, and a copy's *source* is the file that the remote copies. A row without a `kind` has the
- * file's bytes on this device. A *restore* puts a server back to a backup, which loses what was
- * sent since.
+ * files, and a copy's *source* is the file that the remote copies. A copy's row has the source's
+ * path in `from`. A row without a `kind` has the file's bytes on this device.
+ *
+ * A *restore* puts a server back to a backup, which loses what was sent since. The *reconciler*
+ * (`reconciler.ts`) finds such losses, and marks their rows as unsent again. So an unsent row that
+ * has a `sentAt` is being sent for the second time.
  */
 import { jitteredBackoffMs } from '../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../dynamo/core/errors.ts'
@@ -50,7 +53,10 @@ export interface SenderDependencies {
   readonly rows: RowCache
   readonly cache: Cache
   readonly remote: Remote
-  /** Is missing if the remote has no catalog. */
+  /**
+   * Is missing if the remote has no *catalog*, which is its metadata for each path and its calls to
+   * copy and delete. An app's server has one, and a group's relay does not.
+   */
   readonly reconciler: Reconciler | undefined
   readonly deletions: Deletions
   readonly peer: FilesOptions['peer']
@@ -111,7 +117,8 @@ export class Sender {
       // A proxy may cut off every upload of one large file, which must not hold up the others. The
       // oldest is tried first all the same, so that a device that was offline keeps its order.
       const others = waiting.slice(1)
-      // A missing source is thrown only at the end of the list, so no file was held up by it.
+      // `ERR_NOT_FOUND` means that a copy lacks its source. `#sendEach` throws that only after it
+      // has tried all rows, so no file was held up.
       const hasTriedAll = diskError(error).code === 'ERR_NOT_FOUND'
       if (failedRounds > 0 && others.length > 0 && !hasTriedAll && !stopped.aborted)
         await this.#sendEach(others.slice((failedRounds - 1) % others.length), stopped)
@@ -193,8 +200,9 @@ export class Sender {
     const mayHaveArrivedEarlier = state.wasStored === true || this.#failures > 0
     // `isUndated` says that `sentAt` may be later than the file's real arrival.
     const isUndated = mayHaveArrivedEarlier ? true : undefined
-    // The search for files that a restore has lost ends at the newest file that the server has. So
-    // it must run before this one counts as sent (`reconciler.ts`).
+    // `findLost` looks for the files that a restore has lost. It goes back from the newest sent
+    // file, and stops at the first that the server has. If this file already counted as sent, the
+    // search would stop at it, and miss older files that are lost. So the search runs first.
     const sentAt = (await reconciler?.findLost()) ?? Date.now()
     await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
     await cache.trim()

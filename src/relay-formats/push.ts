@@ -19,8 +19,9 @@ export interface Subscription {
 }
 
 /**
- * A request to a relay. `device`, `person` and `except` hold pseudonyms. `number` is the device's
- * sequence number, by which a relay ignores a replay.
+ * A request to a relay. `device`, `person` and `except` hold *pseudonyms*, which are keyed hashes
+ * of the ids of devices and people, so the relay never learns the ids themselves. `number` is the
+ * device's sequence number, by which a relay ignores a replay.
  */
 export type PushRequest = { readonly device: string; readonly number: number } & (
   | { readonly action: 'subscribe'; readonly person: string; readonly subscription: Subscription }
@@ -46,8 +47,8 @@ export type PushRefusal = keyof typeof pushStatuses
 
 export const requestBytesMax = 8192
 /**
- * `except` names who gets no push. That is the sender's device, and her person under each of the up
- * to 64 keys that she can have in a group.
+ * `except` names who gets no push. If Ada sends a notice, it has one pseudonym for her device, and
+ * one for each key that identifies her in the group. She can have up to 64 such keys.
  */
 const exceptMax = 65
 /** Web Push uses keys of the curve P-256, whose public keys are uncompressed points. */

@@ -211,7 +211,7 @@ export interface MeshOptions {
   readonly isClient: (peer: PeerId) => boolean
   /** Validates a message that `from` has forwarded. */
   readonly gossiped: (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
-  /** Called when a relay has given this peer a further address. */
+  /** Called when a relaying member has given this peer a reservation, and so a further address. */
   readonly reserved: () => void
   /** Called when another process has registered at one of `relays` with this peer's key. */
   readonly duplicated: () => void

@@ -17,6 +17,7 @@ export interface Browsed {
   readonly peer: Peer
   /** The addresses that it has joined by. */
   readonly join: readonly string[]
+  // The options by which a peer is admitted to the cluster. The page is given the same ones.
   readonly entry: Pick<PeerOptions, 'secret' | 'open' | 'authority'>
   /**
    * Issues a client's ticket, in a cluster with an authority. The key itself never reaches the

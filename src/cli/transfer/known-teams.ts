@@ -1,4 +1,8 @@
-/** Keeps an import from filling a list that no page reads, because its team does not exist. */
+/**
+ * Checks that the teams into which an import writes exist. A team's collection has one list for
+ * each team, whose name has the team's id. With a mistyped id, the import would succeed, but fill a
+ * list that no page ever reads.
+ */
 import { teamOfName } from '../../app/model/ids.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

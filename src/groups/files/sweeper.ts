@@ -54,7 +54,10 @@ export interface SweeperDependencies extends KeptFilesDependencies {
   readonly internals: () => Promise<FileInternals>
   /** Is called when the pending takeover has ended. */
   readonly onTakenOver: () => Promise<void>
-  /** Is told the relays that lack no file which another relay has. */
+  /**
+   * Reports the relays to which all files have been carried. That is every relay after a sweep
+   * without a failure, and none after a sweep in which a carry has failed.
+   */
   readonly onCarried: (relays: readonly string[]) => Promise<void>
   readonly beforePart: UploadSteps['beforePart']
   readonly closed: AbortSignal
@@ -149,8 +152,8 @@ export class Sweeper {
   }
 
   /**
-   * The pause until the next sweep. It is short while a file is refused: a user whose quota is full
-   * deletes entries, and must not wait long for the free space.
+   * The pause until the next sweep. It is short while a relay refuses an upload of this device: a
+   * user whose quota is full deletes entries, and must not wait long for the free space.
    */
   #pauseMs(hasRefusedFiles: boolean): number {
     if (!this.#hasChanged) return sweepEveryMs.idle
@@ -238,6 +241,9 @@ export class Sweeper {
       .filter(({ isPending }) => isPending && this.#isTakeoverPending)
       .flatMap(link => relayAlbumsOf(link.invite))
     const atOtherRelays = relayAlbumsOf(invite).filter(({ relay }) => relay !== target.relay)
+    // The mode says how `keptFiles` finds the files to keep. It can search all stored values for
+    // references to files. `'sweep'` lets it skip that search if the albums already have the right
+    // files, and `'always search'` does not. `'trust needed'` is for `freeUnneeded`.
     const usualMode = pendingAlbums.length > 0 ? 'always search' : 'sweep'
     const mode = trustsNeeded ? 'trust needed' : usualMode
     let sources: readonly SeenAlbum[] = []
@@ -256,6 +262,7 @@ export class Sweeper {
       mayLackNames = kept.mayLackNames
       return kept.names
     }
+    // These are the ids of the earlier links' albums, from which the relay may take missing files.
     const from = earlierLinks.map(link => mailboxKeys(link.invite.secret, link.invite.cluster).id)
     const missing = await syncAlbum(target.album, { needed, from, wallMs: Date.now }, signal)
     // An earlier link's relay that does not answer may be gone for good. That is an error only if

@@ -5,6 +5,10 @@
  * the group's list of people (`cards/directory.ts`). If she replaces the link before that card has
  * reached the group's mailbox at a relay, Ben does not get the new link. So until then he is
  * *joining*, which the app can show, and his device sends the card as early as it can.
+ *
+ * This code runs on Ben's device. `host` gives it the device's stored groups and its access to
+ * relays. `membershipOf(group)` is what the device has stored about Ben in one group: the `keys`
+ * that identify him, and his state under the present `link`.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
@@ -35,17 +39,18 @@ import { linkIdOf, peopleIn } from './formats/roster.ts'
 /** True while this device cannot tell that its person would stay if the link changed. */
 export function isJoining(group: KnownGroup): boolean {
   const { keys, link } = membershipOf(group)
-  // This guest has claimed an invitation just as the link changed, and so has the old link. She
-  // waits until an owner adds her to the *roster*, the signed list of those who get the new one.
+  // `isAwaited` means that this device's person has accepted an invitation just as the link
+  // changed, and so has got the old link. She waits until an owner adds her to the *roster*, the
+  // signed list of those who get the new one.
   if (link.isAwaited) return true
   if (isReadOnly(group.invite) || link.isRemoved || isOwner(group)) return false
   const listed = peopleIn(rosterOf(group))
   if (keys.some(({ id }) => listed.includes(id))) return false
   if (link.card !== undefined) return link.card === 'unsent'
   // `link.card` says whether the card has reached a mailbox, and `link.announced` that the device
-  // has written one. A written card has no `link.card` if its person was not joining at the time,
-  // or if release 0.9.0 wrote it. She does not count as joining then, and the card is sent like any
-  // other edit.
+  // has written one. Here `link.card` is not set. If no card is written yet, the person is joining.
+  // If one is written, then she was not joining when it was, or release 0.9.0 wrote it. In both
+  // cases she does not count as joining, and the card is sent like any other edit.
   return link.announced === undefined
 }
 
@@ -68,9 +73,10 @@ export async function awaitCardSent(
 }
 
 /**
- * Sends a card straight to the mailbox, as a segment of its own, unless the peer has written one.
- * On a slow connection a first visit shows its rows seconds before the peer's code has loaded, and
- * a user who only takes a quick look would leave without having joined.
+ * Sends the newcomer's card straight to the mailbox, without a running peer, unless the peer has
+ * already written a card. A mailbox is a log of encrypted *segments*, and the card gets its own. On
+ * a slow connection a first visit shows the group's data seconds before the peer's code has loaded,
+ * and a user who only takes a quick look would leave without having joined.
  */
 export async function sendEarlyCard(
   host: PeopleHost,
@@ -105,6 +111,7 @@ export async function sendEarlyCard(
   const key = keyBytes([directoryList, `${cardItemOf(card)} ${toHex(environment.randomBytes(4))}`])
   const text = JSON.stringify((await host.signedCards?.sign(group, card)) ?? card)
   try {
+    // A segment signs the mailbox's listing as it was read, so each attempt builds a new segment.
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const segment = await loneSegment(writer, key, utf8(text))
       if (segment === undefined || !isNeededBy(await groupWithId(host, group.id))) return

@@ -2,8 +2,12 @@
  * An *album* holds one group's files at a relay, and its *record* is all that the relay knows of
  * it, apart from the files' bytes. A *stamp* is the unique, ascending id of an object in the bucket
  * (`objects.ts`). A *statement* is a member's list of the files that are still needed
- * (`statement-rule.ts`). A *borrower* is another album that reads this album's bytes
- * (`sharing.ts`).
+ * (`statement-rule.ts`). A file that a statement leaves out is *marked*, and is deleted after a
+ * grace period.
+ *
+ * A group that replaces its link gets a new album, which does not copy the files, but reads their
+ * bytes from the old album. The new album is then a *borrower* of the old one, and each time that
+ * it borrows files is a *loan* (`sharing.ts`).
  */
 
 /** A file has either `stamp` or `home`. */
@@ -78,8 +82,8 @@ export function filtered<Value>(
 }
 
 /**
- * Deletes these files. If the album has borrowers, the bytes stay until `sharing.ts` has asked
- * them.
+ * Deletes these files. If the album has borrowers, a file whose bytes it stores is only flagged as
+ * deleted. The bytes stay until `sharing.ts` has asked the borrowers whether they still list it.
  */
 export function withDeleted(record: AlbumRecord, names: readonly string[]): AlbumRecord {
   const files = new Map(record.files)

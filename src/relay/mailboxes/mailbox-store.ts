@@ -19,10 +19,11 @@ import { monitored, type MonitoredBucket } from './monitored-bucket.ts'
 import { refusal } from './refusal.ts'
 
 /**
- * How often heartbeats make this process check its claim. Each check lists the claims, which S3
- * bills, so it must be rare. But a superseded process does not see new appends, and its pongs would
- * tell Ben that his group has no new link. He trusts such an answer for 30 seconds, and the
- * interval is half of that.
+ * How often the heartbeats on members' WebSockets make this process check its claim. Each check
+ * lists the claims, which S3 bills, so it must be rare. But say that a newer process has claimed
+ * the bucket, and Ada announces her group's new link through it. This process does not see that
+ * append, so its answers to Ben's heartbeats (*pongs*) tell him that nothing has changed. He trusts
+ * such an answer for 30 seconds, and the interval is half of that.
  */
 const claimCheckEveryMs = 15_000
 

@@ -3,7 +3,10 @@
  * is added or removed: most writes replace a row, and a thousand peers scan often.
  */
 
-/** The rows whose keys begin with the same character, which says what they are. */
+/**
+ * The rows of one kind, such as records or hints. A key's first character says which kind it is.
+ * Each kind is sorted by itself, so a new key invalidates only the cached order of its own kind.
+ */
 interface Kind<Row> {
   readonly rows: Map<string, Row>
   sorted: readonly string[] | undefined

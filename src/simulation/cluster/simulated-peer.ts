@@ -45,7 +45,7 @@ export class SimulatedPeer implements RunHost {
   #pausedUntilMs = 0
   /** Maximum delay of a timer. */
   timerLatenessMs = 0
-  /** Timers fire only at multiples of it, as in a hidden tab; 0 for any time. */
+  /** Timers fire only at multiples of this time, as in a hidden tab. 0 turns that off. */
   timerGrainMs = 0
   /** Called when a run has begun, and when it has ended. */
   onStart: () => void = () => undefined
@@ -94,7 +94,7 @@ export class SimulatedPeer implements RunHost {
     return this.#run?.ringPeer
   }
 
-  /** Starts with what the storage holds; one that is about to stop starts again after that. */
+  /** Starts a run on what the storage holds. A peer that is stopping starts once it has stopped. */
   start(): void {
     this.#startsAfterStop = this.#isStopping
     if (this.#run !== undefined) return
@@ -230,7 +230,8 @@ export class SimulatedPeer implements RunHost {
   }
 
   /**
-   * Calls the peer as its users do, once it has started; `undefined` when it ends, or does not run.
+   * Calls the peer as its users do, once it has started. Resolves to `undefined` if the peer is not
+   * running, or if its run ends before the answer.
    */
   async call<Answer>(ask: (peer: Peer) => Promise<Answer>): Promise<Answer | undefined> {
     return this.#run?.call(ask)
@@ -296,6 +297,7 @@ export class SimulatedPeer implements RunHost {
     })
   }
 
+  // A slow transfer with `peer` has made progress, which shows that `peer` is alive.
   partMoved(peer: PeerId): void {
     this.#run?.input(() => this.#run?.handlers?.partMoved(peer))
   }

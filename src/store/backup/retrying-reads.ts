@@ -18,8 +18,9 @@ export interface RetryOptions {
 
 const outageMsMax = 600_000
 /**
- * How long a throttled read is retried. Providers throttle by the prefix of a name, so the label
- * may be readable meanwhile. Without this allowance, a throttled object would count as missing.
+ * For this long, a throttled read is not counted against its object. Providers throttle by the
+ * prefix of a name, so the rest of the bucket may answer meanwhile. The throttled object would then
+ * look broken, and count as missing.
  */
 const throttledMsMax = 120_000
 const retryMs = 2000

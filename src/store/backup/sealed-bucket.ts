@@ -50,14 +50,17 @@ export class SealedBucket {
   }
 
   /**
-   * The cluster whose backup this is, if there is one.
+   * Returns the name of the cluster whose backup this is, or `undefined` if the bucket has no
+   * label. A label is one plain line with the format's number, and then the encrypted name. If the
+   * label is damaged but the secret is right, the name is taken to be `expected`.
    *
    * @throws `ERR_CONFIG` for another secret, `ERR_STORE_CLUSTER`, `ERR_STORE_VERSION`
    */
   async readLabel(expected?: string): Promise<string | undefined> {
     const { location } = this.bucket
     const label = await this.bucket.read(names.label)
-    // Without a label, only segments that do not decrypt show that the secret is wrong.
+    // A missing label is no error, unless the bucket has segments that do not decrypt. Those show
+    // that the secret is wrong, which is thrown below.
     if (label === undefined && (await this.#canDecryptSegments()) !== false) return undefined
     const labelStart = toMapKey(label?.subarray(0, 32) ?? deleted)
     const format = Number(/^dynamesh stream (\d+)/.exec(labelStart)?.[1])
@@ -113,8 +116,8 @@ export class SealedBucket {
   }
 
   /**
-   * Creates the label if there is none. It then creates it once more, to learn whether the bucket
-   * honours conditional writes.
+   * Creates the label if there is none. It then tries to create the label once more. A bucket that
+   * honours conditional writes refuses that, so a success shows that this bucket ignores them.
    */
   async ensureLabel(cluster: string): Promise<void> {
     if ((await this.readLabel(cluster)) === undefined && !(await this.createLabel(cluster)))

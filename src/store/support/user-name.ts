@@ -6,7 +6,10 @@ import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { textOf, utf8, utf8Bytes } from './text.ts'
 
-/** OpenID Connect allows a subject of 255 bytes, which names a user only beside its issuer. */
+/**
+ * OpenID Connect's id of a user (the *subject*) may have 255 bytes, and is unique only within its
+ * issuer. So a name needs room for both the subject and the issuer.
+ */
 export const userBytesMax = 512
 /**
  * A longer name is encoded as base64url. Percent-escaping can triple its length, which would not

@@ -59,7 +59,11 @@ export class RelayClient {
   readonly #givenUrl: string
   readonly #url: string
   readonly #address: string
-  /** The backoff of the WebSockets that are tried without an answer from the health route. */
+  /**
+   * A second backoff, which only delays in Firefox (see `firefoxSocketBackoff`). Until `dueMs`, an
+   * attempt skips the WebSocket, and only asks the health route. The pause between attempts is
+   * separate from this, and grows with `#failures`.
+   */
   readonly #socketBackoff = { failures: 0, dueMs: 0 }
   #options: RelayClientOptions
   /**

@@ -1,4 +1,4 @@
-/** Writes a file atomically and durably, so that only its owner may read it. */
+/** Writes a command's output file atomically and durably. Only the file's owner may read it. */
 import { atomicWrite } from '../../../adapters/filesystem/atomic-write.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { reason } from './named-file.ts'

@@ -1,7 +1,11 @@
 /**
  * Derives the keys of a mailbox from a group's secret, by HKDF-SHA-256 (RFC 5869), or reads them
- * out of a read-only secret. It is apart from `keys.ts`, so that a page which only compares links
- * need not load Ed25519.
+ * out of a read-only secret. One key decrypts the mailbox (`'read'`), and the other signs what is
+ * appended (`'sign'`). A read-only secret is what a viewer's link has: a prefix, the mailbox's id,
+ * and the read key in hexadecimal.
+ *
+ * This file is apart from `keys.ts`, so that a page which only compares links need not load
+ * Ed25519.
  */
 import { concatBytes, fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'

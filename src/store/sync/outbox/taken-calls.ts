@@ -2,16 +2,17 @@
  * A deduplication table for the write calls of this peer's tabs, like the client sessions of Raft.
  * A tab numbers its calls, and repeats those without an answer when another tab becomes the leader.
  *
- * A call counts as executed once its write has entered the outbox, or has succeeded directly. A
- * repetition is skipped if the call was executed, or if a later call of its tab was executed that
- * overwrites the key.
+ * A call counts as executed once its write has entered the outbox, or has succeeded without passing
+ * through the outbox (a *direct* write). The new leader skips a repeated call that was executed. It
+ * also skips one if a later call of the same tab has overwritten the key: if call 7 puts "milk" and
+ * call 8 overwrites it with "bread", a repetition of call 7 must not bring "milk" back.
  *
  * The table has one record for each call. It is stored in the commit of the call's write, so
  * the next leader knows of the call exactly if it has the write. `../../peer/tabs/README.md` says
  * why one number for each tab, or for each key, would not do.
  *
- * A record's *row* is its stored form. It usually shares a commit with an *entry*, which is a write
- * in the outbox, the device's queue of unsent writes (`outbox-rows.ts` calls `write` for that).
+ * A record's *row* is its stored form, and an *entry* is a write in the outbox. `outbox-rows.ts`
+ * commits its entries through this table's `write`, which adds the rows to the same commit.
  *
  * A tab's call is *open* until the tab has its answer, and each call names the tab's lowest open
  * number, `firstOpen`. A *draft* is a provisional write that is stored while its final form waits
@@ -46,7 +47,8 @@ export class CallRecord {
   /** False while the call has only stored a draft. */
   isExecuted = false
   /**
-   * Whether the record's row is on the disk. With `'writing'` it may be, so it must be deleted too.
+   * Whether the record's row is on the disk. `'writing'` means that it may be. So when a record is
+   * forgotten, its row is deleted unless this is `'none'`.
    */
   row: 'none' | 'writing' | 'stored' = 'none'
 
@@ -252,7 +254,8 @@ export class DeduplicationTable {
   async #flush(): Promise<void> {
     this.#cancelFlushTimer?.()
     this.#cancelFlushTimer = undefined
-    // The records still count in this run, and the next write of the outbox reports the disk.
+    // A failure is ignored. The records are still in memory, where they suppress repetitions in
+    // this run, and the outbox's next write reports the failing disk.
     if (this.#dirty.size > 0) await this.write([], []).catch(() => undefined)
   }
 }
