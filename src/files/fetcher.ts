@@ -32,8 +32,8 @@ export class Fetcher {
   readonly #dependencies: FetcherDependencies
   readonly #queue = new DownloadQueue(downloadsMax)
   /**
-   * The paths of the last large downloads. The app's blobs would be unreadable if the cache evicted
-   * these files.
+   * The paths of the last large downloads, which the cache must not evict. The blob that the app
+   * gets for such a file reads from the disk, and would become unreadable.
    */
   readonly #pinned: string[] = []
 
@@ -62,7 +62,7 @@ export class Fetcher {
     const { rows, deletions } = this.#dependencies
     if (deletions.has(file.path)) throw missingError(true)
     const { row, blob } = (await rows.read(file.path).catch(() => undefined)) ?? {}
-    // Only a row without a `kind` is that of a file with its own bytes.
+    // A row with a `kind` stands for a copy, a delete or a part, and has no whole file as its blob.
     const isWhole = row?.kind === undefined && blob?.size === storedBytes(file)
     if (!isWhole || blob === undefined) return undefined
     return (await hashOf(blob).catch(() => undefined)) === file.hash ? blob : undefined
@@ -101,7 +101,8 @@ export class Fetcher {
     } catch (error) {
       const isDeleted = isStoreError(error) && isDeletedError(error)
       if (isDeleted && !deletions.has(source)) await deletions.recordDelete(source)
-      // The user may have lost the grant, and the device may have cached other files of that group.
+      // The user may have lost her grant for this file's team or scope, of which the device may
+      // have cached other files. So the server is asked again about the file, in the background.
       if (isStoreError(error) && error.code === 'ERR_FORBIDDEN') deletions.check(source)
       // The source is deleted because the app has moved the file, which is a copy and then a
       // delete. The server has made the copy meanwhile, so the bytes are now under the file's own

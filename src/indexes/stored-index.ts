@@ -5,10 +5,12 @@
  *
  * When Ben renames "apples" to "pears", the feed brings only the new value, and the row for
  * "apples" must still be found and removed. So each entry also has a *listing*, a row that names
- * all its other rows, as a reverse index does. If an entry is unreadable, or an expiry will change
- * its rows, they are not stored. It has a *reread* row in their place, which makes each visit read
- * the entry again. Both kinds sort after all keys (`README.md`). The caller runs one call at a
- * time.
+ * all its other rows, as a reverse index does.
+ *
+ * An entry's rows are not stored if the entry is unreadable, or if something in it will expire and
+ * so change its rows. The entry gets a *reread* row in their place, which makes each visit read it
+ * again. Listings and reread rows sort after the rows of all keys (`README.md`). The caller must
+ * not begin a call of this class before the last one has ended.
  */
 import type { ListChanges } from '../store/api/changes.ts'
 import type { IndexRecords } from '../store/extension/index-records.ts'
@@ -80,7 +82,7 @@ export class StoredIndex extends SortedRows<FeedState> {
     return rows.map(row => row.slice(rereadMark.length))
   }
 
-  /** A row that stays is not touched, so an edit of a field without keys writes no page. */
+  /** A row that stays is not touched, so an edit of a field that is not indexed changes no row. */
   #replaceRows(before: ReadonlySet<string>, after: ReadonlySet<string>): void {
     for (const row of after) if (!before.has(row)) this.set(row, true)
     for (const row of before) if (!after.has(row)) this.set(row, false)

@@ -15,7 +15,10 @@ import type { ScanChunk, ChunkRequest } from './scan-chunks.ts'
 
 /** A scan is used only for at least this many keys. Fewer keys are read one by one. */
 const neighboursMin = 32
-/** The most pages of rows that one chunk may bring. */
+/**
+ * The most IndexedDB records that one chunk reads from each object store. Small rows are stored in
+ * *pages*, and a page is one record with many rows.
+ */
 const records = 4
 /**
  * A chunk is *sparse* if it answers fewer than `neighboursMin` keys. After this many, the keys

@@ -11,7 +11,8 @@
  * - The *reserve* is gone. That is a record of filler bytes, which is deleted to make space at the
  *   browser's quota. Large rows are then deleted without a log entry, so the logged total may be
  *   too high.
- * - A record is damaged. It is dropped, and the record `lost` says so until a write has followed.
+ * - A record is damaged. It is dropped, and a flag named `lost` is stored in the object store
+ *   `meta`. Until a later write removes that flag, each recovery reports `hasLostRows`.
  */
 import { valueBytesOf } from '../rows/row-checksum.ts'
 import type { LogReader, LogRecord } from './log-reader.ts'

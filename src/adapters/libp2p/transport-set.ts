@@ -43,7 +43,7 @@ export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
  * HTTP request (`admission/entrance.ts`).
  */
 export interface Entrance {
-  /** How many connections are not admitted yet, and not silent. */
+  /** How many connections are not admitted yet, and have sent something lately. */
   readonly pendingConnections: number
   accept(host: string, port: number, end: () => void): PendingConnection
   /**

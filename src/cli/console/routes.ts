@@ -16,7 +16,7 @@ import { named, type Store } from './store.ts'
 import { tableOf } from './table.ts'
 import { membersOf, teamsAmong, teamsOfUser } from './teams.ts'
 
-/** A change that the command has made, for its output. It has no value of a user. */
+/** A change that the command has made, for its output. It has ids, and no stored values. */
 export interface Change {
   readonly event: keyof Changes
   readonly list?: string | undefined
@@ -60,6 +60,7 @@ function readingsOf(dependencies: ConsoleDependencies): Routes<Readings> {
       const teams = await teamsAmong(dependencies, found.internalLists, signal).catch(
         () => undefined
       )
+      // `gap` is the text that tells the operator why the overview may be incomplete.
       const gap = found.gap ?? (teams ? undefined : 'The teams cannot be read at present.')
       return { cluster, mayEdit, hasModel: model !== undefined, ...found, teams: teams ?? [], gap }
     },

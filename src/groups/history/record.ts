@@ -42,7 +42,10 @@ export interface SignedRecord {
   readonly bytes: Uint8Array
 }
 
-/** The group and the list in which a record is valid. The signature covers both. */
+/**
+ * Where a record is valid. `origin` is the group's permanent id, and `list` is the list of the
+ * changed entry. The signature covers both, so nobody can copy a record to another group or list.
+ */
 export interface RecordPlace {
   readonly origin: string
   readonly list: string
@@ -91,7 +94,10 @@ export async function verifyRecord(
   return (await verify(body.user, statementOf(place, encoded), signature)) ? body : undefined
 }
 
-/** A record is stored once for each order in which it is queried: by entry, by time, in the bin. */
+/**
+ * A record is stored once for each order in which it is queried: by entry, and by time. The record
+ * of a delete is also stored in the *bin*, which lists the deleted entries.
+ */
 export function ordersOf({ type }: Pick<Change, 'type'>): readonly RecordOrder[] {
   return type === 'deleted' ? ['entry', 'time', 'bin'] : ['entry', 'time']
 }

@@ -14,8 +14,8 @@ import type { LeaseCandidate } from './lease.ts'
 import { hasSegments, lastSegmentOf, type ListedStream } from './listing.ts'
 
 /**
- * Returns true if the objects' names show no gap. That proves no more, because only the writer
- * knows how many objects a snapshot's blocks have filled.
+ * Returns true if the objects' names show no gap. The stream may still lack the last objects of a
+ * snapshot's blocks, because only its writer knows how many objects those blocks have filled.
  */
 function looksWhole(stream: ListedStream): boolean {
   const snapshot = stream.snapshots.at(-1)

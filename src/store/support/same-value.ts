@@ -1,5 +1,6 @@
 /**
- * Deep equality that ignores the order of fields, since a data type reads them in its own order.
+ * Deep equality that ignores the order of fields, since a CRDT may return a value's fields in
+ * another order than the app has written them.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 

@@ -65,6 +65,7 @@ export async function starterFiles(
   const paths = entries
     .filter(entry => entry.isFile())
     .map(entry => relative(starterFolder, join(entry.parentPath, entry.name)))
+    // That `tsconfig.json` only serves this repository. An app gets `tsconfig.json.template`.
     .filter(path => path !== 'tsconfig.json' && !isEditorFile(path))
   return Promise.all(
     paths.map(async path => {

@@ -2,6 +2,9 @@
  * Runs `dynamesh demo`, a whole cluster on one machine: servers (*edges*) as processes of their
  * own, and a web server for the page. Everything a demo owns is here, so that stopping it leaves
  * nothing behind but the data.
+ *
+ * A server's *plan* has its name, its ports and, once it has run, its peer id. The plans are saved
+ * in the demo's folder as its *layout* (`layout.ts`), so the next run uses the same addresses.
  */
 import { X509Certificate } from 'node:crypto'
 import { join } from 'node:path'

@@ -56,7 +56,7 @@ class BrowserNotifications implements FeatureHooks {
   readonly #dependencies: FeatureDependencies
   readonly #services: CompanionDependencies
   readonly #companions = new WeakMap<Peer, PeerCompanion>()
-  /** The live state of each group's switch, by the group's id. */
+  /** For each group's id, the live state that an app shows in its switch for notifications. */
   readonly #states = new Map<string, Live<NotificationsState | undefined>>()
   /** When `needsPeer` last sent each group's subscription to all relays, by the group's id. */
   readonly #repeatedWallMs = new Map<string, number>()

@@ -47,7 +47,7 @@ export function browserHost(
 
 /**
  * Verifies a *segment*, one signed file from a relay. It prefers WebCrypto, because a first visit
- * shows no rows until the owner's announcement of the group's link is verified. An older browser
+ * shows no data until the owner's announcement of the group's link is verified. An older browser
  * has no Ed25519 there, and falls back to the slower JavaScript.
  */
 function isSigned(id: string, segment: Uint8Array): Promise<boolean> {
@@ -63,8 +63,8 @@ function recordOf(group: KnownGroup, records: readonly GroupRecord[]): GroupReco
   if (before === group) return before
   if (before === undefined) return { ...group, isFounder: false, hasNews: false, lastUse: 0 }
   if (hasSameLink(before, group)) return { ...before, ...group }
-  // The group has a new link. `hasMoved` says that the user has confirmed a link's claim to replace
-  // another, and she has not been asked about this one.
+  // The group has a new link. `hasMoved` says that the user herself has replaced the link, or has
+  // confirmed its replacement. That was about the previous link, so the flag is dropped.
   const { hasMoved: _confirmed, ...moved } = { ...before, ...group, isFounder: false }
   return moved
 }

@@ -2,6 +2,10 @@
  * Validates a *keyring*, the document through which a person's devices share her groups, and
  * translates between its form at a relay and the `Keyring` that the code works with (`keyring.ts`).
  *
+ * A keyring has one *entry* for each group, with the group's link, her keys in it, and the owner's
+ * signed announcement of that link (the *roster*). When she loses a device, a *lockout* gives her
+ * new keys and a new keyring, which the lost device cannot open.
+ *
  * The stored document has a number `format`, which follows from its content:
  *
  * | format | the keyring                                                              |
@@ -59,7 +63,7 @@ export interface StoredKeyring extends Omit<Keyring, 'isFromLockout' | 'groups'>
   readonly groups: readonly StoredEntry[]
 }
 
-/** Throws for an invalid invite. `parsed` catches that error, and rejects the keyring. */
+/** Throws for an invalid invite, so whoever validates a keyring must catch that error. */
 const isInvite = (value: unknown): value is Invite =>
   checkedInvite('A keyring', value as Invite).replicas === 'all'
 

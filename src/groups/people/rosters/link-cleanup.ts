@@ -85,9 +85,10 @@ export async function visitForwards(
 
 /** Returns the replaced links whose mailboxes this device has undertaken to erase. */
 export function linksToErase(group: KnownGroup): readonly Invite[] {
-  // Ada adds a link to `erasing` before she commits the roster that replaces it. If Ben's commit
-  // wins and makes her a viewer, she cannot fill the new mailbox, and so must not erase the old
-  // one.
+  // `erasing` is the device's stored list of the links to erase. Ada adds the present link to it
+  // before she publishes the roster that replaces that link. Say that Ben publishes a roster at the
+  // same time, which wins, and makes her a viewer. She then cannot upload the group's data to the
+  // new mailbox, and so must not erase the old one.
   if (isReadOnly(group.invite)) return []
   return membershipOf(group).erasing.filter(({ cluster }) => cluster !== group.invite.cluster)
 }
@@ -95,7 +96,7 @@ export function linksToErase(group: KnownGroup): readonly Invite[] {
 /**
  * Erases the mailboxes of replaced links, once the new mailbox has the data or has run out of
  * quota. An old mailbox is not read again first, because the removed person may have written to it
- * since the commit.
+ * since the link was replaced.
  */
 export async function eraseOldMailboxes(host: PeopleHost, id: string, peer: Peer): Promise<void> {
   const group = await groupWithId(host, id)
@@ -140,8 +141,9 @@ export async function hasUploaded({ environment }: PeopleHost, peer: Peer): Prom
 }
 
 /**
- * Erases one mailbox, by replacing its log with the one entry that `peer.eraseMailbox()` writes. A
- * page without the option `people` reads no rosters, and this entry makes it stop syncing too.
+ * Erases one mailbox, by replacing its whole log with one empty segment that is flagged `isErased`,
+ * as `peer.eraseMailbox()` does. A page without the option `people` reads no rosters, and so never
+ * hears of the new link. This flag makes such a page stop syncing too.
  */
 async function erase(
   host: PeopleHost,

@@ -130,8 +130,11 @@ export class AlbumObject {
   }
 
   /**
-   * Connects the album to the ledger's object. An album's first change begins with a reservation,
-   * so the first reservation also sets the album's alarm.
+   * Connects the album to the ledger's object. `grow(growth, false)` only asks whether the bytes
+   * would fit, and `grow(growth, true)` reserves them. An answer with a `reason` is a refusal.
+   *
+   * An album's first change begins with a reservation, so the first reservation also sets the
+   * album's *alarm*, the timer by which Cloudflare wakes this object for its maintenance.
    */
   #ledger(id: string): FileLedger {
     const ledger = new LedgerClient(this.#bindings, 'files')

@@ -3,8 +3,8 @@
  * `relay/albums/README.md` lists them. A GET reads the album's state or downloads a file. A POST is
  * a part of an upload, or a *statement*, which lists the files that the group still needs.
  *
- * A *transfer* is one request with its answer, on Node.js or on Cloudflare. Before its `Album`
- * answers it, a transfer passes three things. The `meter` charges its traffic and its memory to the
+ * A *transfer* is one request with its answer, on Node.js or on Cloudflare. A transfer passes three
+ * checks before it reaches the `Album`. The `meter` charges its traffic and its memory to the
  * caller's IP address, and throws a *refusal* at a limit. The operator's option `admit` may deny
  * it. And a large transfer waits for a *permit*, which limits how many bytes are in memory at once
  * (`backpressure.ts`).
@@ -183,6 +183,7 @@ export class FileRoutes {
     transfer: Transfer,
     work: (album: Album) => Promise<Result>
   ): Promise<Result> {
+    // `useStorage` is a semaphore for each IP address, which limits its calls to the storage.
     return this.meter.shares.useStorage(transfer, 0, () => this.#dependencies.useAlbum(id, work))
   }
 

@@ -1,6 +1,10 @@
 /**
  * Parses the URL of a request for a mailbox:
  * `BASE/mailboxes/ID[/NAME[?from=BYTE]][?known=DIGEST[&wait]]`.
+ *
+ * A mailbox is a group's log of *segments*. A GET with a segment's `NAME` downloads that segment. A
+ * GET without one lists the names. `DIGEST` is the hash of the list that the client already has, so
+ * an unchanged list is not sent again. With `wait`, the request is a long poll for a change.
  */
 
 export interface Route {

@@ -7,7 +7,8 @@
  * A value that never stops changing would keep the photo back for ever. So the time that an upload
  * gets to finish doubles after every few cancellations (aging).
  *
- * An entry's *place* identifies its key in the mailbox.
+ * An *entry* is the mailbox's data for one key, and its *place* identifies that key. An entry is
+ * *dirty* if it has changed since it was last compared with the mailbox.
  */
 import { isDeleted } from '../../../dynamo/core/versions/record.ts'
 import { pause } from '../../support/pause.ts'
@@ -70,7 +71,7 @@ export class Preemption {
 
   /**
    * Returns the places of new, small edits. A delete never overtakes: it may be the second half of
-   * a move, whose put is in the large upload.
+   * a move, whose put is in the large upload. Others would then see the item in neither place.
    */
   async #smallEdits(): Promise<readonly string[]> {
     const { local, known } = this.#exchange

@@ -13,8 +13,10 @@
  * feed would never send the lost item again.
  *
  * A *span* is an interval of a list's keys. A span mark is stored like a cached copy, as an empty
- * record under a special key, so it is indexed and evicted like one. Span marks and cursors
- * together are a list's *claims*. A *name* is a key as a string.
+ * record under a special key, so it is indexed and evicted like one. A cursor is stored with a
+ * *cursor mark*, a span mark whose span is empty (see `#restoreCursor`). Span marks and cursors
+ * together are a list's *claims*, because they claim that no item is missing. A *name* is a key as
+ * a string.
  */
 import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -124,7 +126,7 @@ export class CachedCopies {
   /** The watched lists for which {@link onListDropped} has been called. */
   readonly #droppedWhileWatched = new Set<string>()
 
-  /** `bytesMax` 0 keeps nothing. Nothing is evicted for it until {@link load} has ended. */
+  /** A `bytesMax` of 0 keeps nothing. That limit evicts nothing until {@link load} has ended. */
   constructor(storage: Storage, clock: Clock, bytesMax: number | Promise<number>) {
     this.#storage = storage
     this.#clock = clock
@@ -622,7 +624,8 @@ export class CachedCopies {
 
   /**
    * Evicts one copy. A list with a cursor goes as a whole, because it would have to be fetched
-   * again from its start. The loss of a delete or an absence leaves a list complete.
+   * again from its start. Evicting a cached delete or absence leaves its list complete, because the
+   * list loses no value.
    */
   #evictOne({ name, content }: IndexedCopy): void {
     const key = fromMapKey(name)

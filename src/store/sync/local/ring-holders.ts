@@ -33,6 +33,7 @@ export class RingHolders implements Holders {
     return hasServers({ ringPeer: this.#peer })
   }
 
+  // The outbox must hold each write that no server has acknowledged, until a server has it.
   needsOutbox(): boolean {
     return true
   }
@@ -53,6 +54,7 @@ export class RingHolders implements Holders {
       yield [key, isReached ? 'saved here' : 'waiting for the network']
   }
 
+  // `sent()` has nothing to wait for beyond the outbox, because a delivered write is safe.
   checkOfSent(): () => boolean {
     return () => true
   }
@@ -61,6 +63,8 @@ export class RingHolders implements Holders {
     return this.#peer.member?.hints.holds(key) === true || !ownsInEitherRing(this.#peer, key)
   }
 
+  // Counts the keys that might be lost with this storage, apart from those in `counted`. A copy at
+  // a `doomed` peer makes no key safe, because that peer's storage is about to be deleted too.
   keysAtRisk(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
     return this.#peer.member?.unsent.count(counted, doomed) ?? 0
   }

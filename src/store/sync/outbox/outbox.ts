@@ -213,9 +213,10 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of [...this.entries.at.refused.entries.values()])
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
-      // A delivered write of which the device has no cached copy has its key read. One that a
-      // restore of the servers might need is kept. Any other goes once it is so old that a delete
-      // of it may have been reaped (`retention.ts`).
+      // Each delivered write is one of three cases. If the device has no cached copy of its key,
+      // the key is read from the owners. If a restore of the servers might need the write, it is
+      // kept. Otherwise it is removed once it is so old that somebody may have deleted it, and the
+      // tombstone may have been reaped, since it could then bring the value back (`retention.ts`).
       if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
       else if (isRetainedForRestore(this.#dependencies, entry)) continue
       else if (mayHaveBeenReaped(this.#dependencies, entry)) this.#remove(entry)
@@ -341,7 +342,8 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * Enters the writes of a batch, one for each key, and stores them in one commit. None is sent
-   * before that. They are accepted from the start, because a refusal of one cannot take back the
+   * before that. An entry is *accepted* once its failure can no longer be reported by rejecting its
+   * call. A batch's entries are so from the start, because a refusal of one cannot take back the
    * others. Returns the outcomes that {@link put} would.
    *
    * @throws `ERR_OUTBOX_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
@@ -401,7 +403,8 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * True if the entry would become a sibling of too many unsent writes of its key, because it has
-   * not seen them.
+   * not seen them. A write that `endsStep` is not counted: the servers must validate such a write
+   * before the next one of its key.
    */
   #hasTooManySiblings(entry: OutboxEntry): boolean {
     const others = this.entries.of(entry.name)
@@ -416,8 +419,9 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
     for (const record of entry.callRecords) record.isExecuted = true
-    // A client's write goes on listing the latest writes of other users that its value contains,
-    // which a server needs after a restore.
+    // Ada sets an item's price, and Ben then edits the item many times. Each of his writes must go
+    // on naming her write, so that a server which was restored from a backup can tell that his
+    // value contains her edit. So a new entry copies those names from the previous one.
     if (this.#dependencies.protocol.isClient) {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
@@ -513,7 +517,9 @@ export class Outbox implements Overlay, SendingOutbox {
 
   markSent(entry: OutboxEntry): Promise<void> | undefined {
     entry.mayBeStoredElsewhere = true
-    // The first row of a new entry will have this flag, so disk and network can work side by side.
+    // If the disk has, or is getting, a row of this entry or of one that it replaces, the entry is
+    // saved with the flag, and the sender waits for that. Any other entry gets the flag in its
+    // first row, so disk and network can work side by side.
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
   }
 

@@ -40,6 +40,8 @@ export function hasProvisionalDots({ vector }: CausalContext): boolean {
 
 /** True if a reference to a superseded write was made while that write had no real dot. */
 export function isUndotted(write: SupersededWrite): boolean {
+  // The list of superseded writes can also hold a marker with the value's creation time
+  // (`isBeginning`), which is no write.
   return isProvisional(write.dot) && !isBeginning(write)
 }
 

@@ -1,6 +1,10 @@
 /**
  * Turns the protocol's outcomes of gets, ranges and puts into what callers see: a result, or a
  * typed error with advice.
+ *
+ * A read's quorum is *explicit* if the read must fail without it: the caller has passed an `r`
+ * above 1, or `sloppy: false`. Any other read may be answered from this peer's local view, so a
+ * missed quorum is an error for it only if the peer knows nothing of the key or the list.
  */
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'

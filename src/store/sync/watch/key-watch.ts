@@ -11,6 +11,10 @@
  *
  * Each reader pulls *patches*, which hold the key's latest state. `#items` holds that state, with
  * the device's own unsent writes on top.
+ *
+ * The methods from `confirmed` to `replicaStored` implement `ViewWatch`. By them the peer's local
+ * view asks what this watch knows, and tells it of answers and writes from elsewhere on this peer.
+ * `#run` is the loop that chooses the mode, and makes the reads.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
@@ -35,7 +39,10 @@ import { firstWaitOf, isCutOff, type WatchedPeer } from './watched-peer.ts'
 /** The pause between two reads without a lease, with a lease, and the shortest pause of all. */
 const readEveryMs = { unleased: 1000, leased: 60_000, least: 100 } as const
 
-/** A key that is known to have changed counts as current for this long, while it is read. */
+/**
+ * After a notice of a change, the key is read again. The old value still counts as current during
+ * that read, but at most for this long.
+ */
 const staysCurrentMs = 2000
 
 /** One reader of the key. */
@@ -204,7 +211,8 @@ export class KeyWatch implements ViewWatch {
     const { peer, key } = this.#dependencies
     const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
     // On a full replica a key without a row is absent, and the first read will say so in a moment.
-    // That absence is not loaded here, or it would first be reported as only a local copy.
+    // If the absence were loaded here, readers would first get it as `'kept'`, which means possibly
+    // outdated. So it is left to that read.
     const isLeftToRead = peer.run.protocol.isFullReplica && stored?.record.siblings.length === 0
     if (stored === undefined || isLeftToRead) this.#items.refresh(key)
     else this.#items.load(stored)
@@ -272,7 +280,8 @@ export class KeyWatch implements ViewWatch {
       .key(key, () => this.#item?.record, including(notifier))
       .finally(cancel)
     this.#isReading = false
-    // These two kinds of result do not come back through the local view, so they are applied here.
+    // Two kinds of result do not come back through the local view, and are applied here: a local
+    // copy that stands in for the owners' answer, and the part of a key that is too large to read.
     if (found?.from === 'kept' || found?.status === 'too-large') {
       this.#items.load({ key, record: found.confirmed, learnedMs: 0 })
       this.#items.mergeWrites(key, found.confirmed)
