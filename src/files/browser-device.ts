@@ -101,8 +101,10 @@ function changeRow(
 }
 
 /**
- * After a sign-out, a lost grant or an eviction, releases this tab's blobs, which would keep the
- * deleted files on the disk (`stale-blobs.ts`).
+ * Chromium keeps a deleted file on the disk while a tab has a `Blob` that was read from it, even if
+ * that blob is garbage. So this forces a garbage collection (`stale-blobs.ts`) after each message
+ * that means deleted files: a sign-out (`forgotten`), a lost permission to read (`forbidden`), and
+ * an eviction on a full disk.
  */
 function releaseAfter(message: TabMessage): void {
   if (message.kind === 'forgotten' || message.kind === 'forbidden' || 'isDiskFull' in message)
@@ -110,9 +112,10 @@ function releaseAfter(message: TabMessage): void {
 }
 
 /**
- * Copies a blob into memory. In a private window, Chromium stores only the path of a file that the
- * user has chosen, so the upload would fail if she deleted the original. A large file is not
- * copied. In any other window the database copies its bytes anyway.
+ * Copies a blob into memory before it is stored. That is for Chromium's private windows, where
+ * IndexedDB stores only the path of a file that the user has chosen. The upload would then fail if
+ * she deleted the original. In other windows IndexedDB copies the bytes itself. A blob above
+ * `copiedBytesMax` is returned as it is.
  */
 async function copyOf(blob: Blob): Promise<Blob> {
   return blob.size > copiedBytesMax ? blob : new Response(blob.stream()).blob()

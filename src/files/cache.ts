@@ -1,13 +1,15 @@
 /**
- * LRU eviction for a device's file cache. It evicts only files that the *remote* has, which is the
- * server or relay that keeps them, and the parts of unfinished downloads.
+ * LRU eviction for a device's file cache. It evicts only what can be downloaded again: the parts of
+ * unfinished downloads, and the files that the *remote* has. The remote is the server or relay that
+ * keeps the files.
  *
  * A *row* is the metadata of one file (`device.ts`). It is *sent* once the remote has the file, and
  * *kept* if the app has pinned the file with `keep`.
  *
- * A row without a `kind` has a whole file. The others are a `part` of a download, a `delete`, or a
- * `copy` of a file whose bytes this device lacks. `rows.change` deletes a row if its callback
- * returns `undefined`.
+ * A row without a `kind` belongs to a whole file. The kind `part` is a piece of an unfinished
+ * download. The kinds `delete` and `copy` stand for requests that the remote delete or copy a file,
+ * and a `copy` is of a file whose bytes this device lacks. `rows.change` deletes a row if its
+ * callback returns `undefined`.
  */
 import { assert } from '../dynamo/core/errors.ts'
 import { diskError, isDelete, recentMs, type Row } from './device.ts'
@@ -22,7 +24,7 @@ const isCached = (row: Row): boolean => row.isSent && !row.isKept && row.kind ==
 export const isEvictable = (row: Row): boolean => isCached(row) || row.kind === 'part'
 
 export class Cache {
-  /** Pinned paths: the app or a download still holds a blob that needs their bytes. */
+  /** The paths that must not be evicted now, because the app or a download holds a blob of them. */
   readonly inUse: Set<string> = new Set()
   readonly #rows: RowCache
   readonly #bytesMax: number
@@ -46,7 +48,11 @@ export class Cache {
     }
   }
 
-  /** Stores a downloaded file. It replaces a damaged file, or a copy that had no bytes. */
+  /**
+   * Stores a downloaded file. If the path has a row already, because its bytes were damaged or it
+   * was a `copy` without bytes, that row is replaced. An unsent row or a delete is never replaced.
+   * A file that is larger than the whole cache is stored only if it is kept or in use.
+   */
   async downloaded(file: Pick<Row, 'path' | 'hash'>, blob: Blob, isKept: boolean): Promise<void> {
     const { path, hash } = file
     const before = this.#rows.get(path)

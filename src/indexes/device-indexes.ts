@@ -99,8 +99,9 @@ export class DeviceIndexes {
   }
 
   /**
-   * What the keys of an index's records begin with. It has the peer's id. So if Ben signs in under
-   * the same storage name after Ada, he is never shown the rows of her index.
+   * Returns the prefix of all keys under which an index is stored in `records`. `identity` names
+   * the list, the index and their versions. The prefix also has the peer's id. So if Ben signs in
+   * under the same storage name after Ada, he is never shown the rows of her index.
    */
   prefixOf(identity: string): string {
     return `${this.peer.peerId} ${format} ${identity} `

@@ -1,11 +1,13 @@
 /**
- * The constants of a mailbox over HTTP, which both ends share. `docs/operating/relay.md` lists the
- * routes. No request has a custom header or a content type, so a browser sends no CORS preflight.
+ * The constants that a relay and its clients share for reaching a *mailbox*, a group's encrypted
+ * log, over HTTP. `docs/operating/relay.md` lists the routes. No request has a custom header or a
+ * content type, so a browser sends no CORS preflight.
  */
 
 /**
- * Marks each answer of the routes. A captive portal, or a site that serves its page at every path,
- * also answers with a success, which must not pass for an acknowledgement.
+ * The relay puts this header on each of its answers. A captive portal, or a site that serves its
+ * page at every path, also answers with a success. Without the header, a member could take that for
+ * the relay's acknowledgement of her edits.
  */
 export const markHeader = 'dynamesh-mailbox'
 /** The value of `markHeader`. A member refuses a relay that sends a lower one. */
@@ -25,7 +27,7 @@ export const statuses = {
 /** How long a relay holds a long poll. Proxies end a silent request after 30 seconds or more. */
 export const longPollMs = 20_000
 /**
- * During a long poll, the relay sends a byte this often, so that a viewer notices a dead
+ * During a long poll, the relay sends a byte this often, so that the waiting client notices a dead
  * connection.
  */
 export const longPollHeartbeatMs = 2000

@@ -20,9 +20,10 @@ export const replacedMessage =
 export const headerBytes = 4
 export const chunkBytesMax: number = 32 * 1024
 /**
- * A sender splits a circuit's bytes into chunks at multiples of this size. So the receiver of a
- * chunk of such a length knows that more bytes are on their way, and any other length marks the end
- * of what the sender had to send. USB marks the end of a transfer in the same way.
+ * A sender splits a circuit's bytes into chunks whose lengths are multiples of this size, so that a
+ * chunk's length tells whether more follows. After a chunk of 2,048 bytes, the receiver expects
+ * another, and waits longer for a pong that may be queued behind it. A chunk of 2,000 bytes was the
+ * end of what the sender had to send. USB marks the end of a transfer in the same way.
  */
 export const cutBytes = 1024
 export const isCut = ({ length }: Uint8Array): boolean => length > 0 && length % cutBytes === 0
@@ -62,9 +63,10 @@ export interface Challenge {
   readonly version: number
   readonly nonce: string
   /**
-   * Says that the relay sizes its chunks for the speed of the link, so that a long silence means a
-   * dead relay and not a large chunk under way. It always does that. Only pages of 0.10.0 read the
-   * field, and without it they wait longer before they give a relay up.
+   * Says that the relay sends smaller chunks on a slower connection. A peer can then take a long
+   * silence for a dead relay, since no large chunk can be the cause. Every relay of this release
+   * sets the field. Only pages of release 0.10.0 read it, and without it they wait longer before
+   * they give a relay up.
    */
   readonly isPaced?: unknown
 }

@@ -1,18 +1,20 @@
 /**
- * Range scans of a database, in *chunks* of one transaction each. A chunk merges three sorted
- * sources (`stored-rows.ts`): the write-ahead log, which is in memory, the *pages* that each hold
- * many small rows, and the large rows.
+ * Range scans of a storage in IndexedDB. A scan is read in *chunks*, each of which has the next few
+ * rows. `scanChunks` is the loop of a whole scan, and `readScanChunk` reads one chunk.
  *
- * Each source is read only up to a limit. A chunk's *horizon* is the key up to which all sources
- * are complete, and the next chunk begins after it. A `text` is a key as a string (`toMapKey`).
+ * A *row* is one key with its value, and a *record* is one object that IndexedDB stores. A chunk
+ * merges the rows of three sources (`stored-rows.ts`):
+ * - The write-ahead log has the newest small rows. All of it is in memory.
+ * - A *page* is a record with many sorted small rows. It is stored under the key of its last row.
+ * - A large row is a record of its own.
  *
- * A `PackedRow` is the pair of such a text and the row's bytes, which are `undefined` for a
- * deletion. `isEarly` is true for a read before any tab runs the peer, by which a web page draws
- * its first rows. Those reads keep their pages in the cache, because the peer reads them again a
- * moment later.
+ * Each source is read only up to a limit. A chunk's *horizon* is the key up to which all three have
+ * been read. The chunk ends there, and the next chunk begins after that key.
  *
- * In IndexedDB a page is stored under the key of its last row. `scanChunks` is the loop of a whole
- * scan, and `readScanChunk` reads one chunk of it.
+ * In the code, a `text` is a key as a string (`toMapKey`). A `PackedRow` is the pair of such a text
+ * and the row's bytes, which are `undefined` for a deletion. `isEarly` is true while a web page
+ * reads its first rows to draw them, before any tab runs the peer. Such a scan leaves its pages in
+ * the cache, because the peer reads them again a moment later.
  */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
@@ -23,7 +25,7 @@ import { after, type Page } from './page-cache.ts'
 import { resultOf } from './requests.ts'
 import { binaryKey, recordOf, rowsOfPage, textOf, type InMemory } from './stored-rows.ts'
 
-/** A row as stored, still to be checked. */
+/** A row as it is stored, whose checksum has not been verified yet. */
 export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
 
 /** Some rows of a scan. */
@@ -40,7 +42,7 @@ export interface ChunkRequest {
   readonly rowsMax: number
 }
 
-/** `undefined` where there is no database. */
+/** Reads one chunk. Resolves to `undefined` if the database does not exist. */
 export type ReadScanChunk = (wanted: ChunkRequest) => Promise<ScanChunk | undefined>
 
 /** Records that a scan asks each store for at a time. */
@@ -252,9 +254,12 @@ function keysOf({ start, end }: Span): IDBKeyRange {
 }
 
 /**
- * All rows of a scan, some at a time. Chunks grow while they have few rows and bytes. `checked`
- * gives the value of a row, and throws for a damaged one. The rows before that one come first.
- * A reader that pays much for each chunk lets them grow to `scale` times the usual size.
+ * Yields all rows of a scan, one chunk at a time. The first chunk is small, and later ones grow
+ * until they reach the limit of rows or of bytes. `scale` multiplies those limits, for a caller
+ * whose chunks are expensive, such as one that opens the database for each chunk.
+ *
+ * `checked` returns the value of a stored row, and throws if the row is damaged. The intact rows
+ * before the damaged one are yielded first, and then the error is thrown.
  */
 export async function* scanChunks(
   range: ScanRange,
@@ -288,8 +293,8 @@ export async function* scanChunks(
 }
 
 /**
- * The first values of a cursor, or its keys if it has no values. Browsers read many records at once
- * in one direction only.
+ * Returns the first `count` values of a cursor, or its keys if it is a key cursor. A backward scan
+ * needs a cursor, because `getAll` reads only forwards.
  */
 async function readCursor<Cursor extends IDBCursor>(
   request: IDBRequest<Cursor | null>,

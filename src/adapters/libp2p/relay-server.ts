@@ -3,10 +3,12 @@
  * is connected. A *reservation* is a peer's slot at the relay, which lets others dial that peer
  * through it.
  *
- * libp2p's own reservations go by timers. One is never freed at a disconnect, so closed tabs fill
- * all slots. A renewal does not cancel the timer of the one before, which ends every relayed
- * connection after four hours. And a device compares the time of expiry with its own clock, so one
- * that is two hours ahead gets no reservation.
+ * libp2p's own reservations end by timers, which causes three faults:
+ * - A reservation is not freed when its peer disconnects, so closed tabs fill all slots.
+ * - A renewal does not cancel the earlier reservation's timer, and that timer ends every relayed
+ *   connection after four hours.
+ * - A device compares the time of expiry with its own clock. If that clock is two hours ahead, the
+ *   device gets no reservation.
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '@libp2p/interface'
@@ -52,8 +54,8 @@ export function relayServer(components: RelayComponents): unknown {
         reservations.delete(holder)
     if (reservations.size >= relayGrantsMax && !reservations.has(peer))
       return { status: 'RESERVATION_REFUSED' }
-    // Relayed connections end with the connection of either side, so this signal has nothing to
-    // tell.
+    // libp2p ends a peer's relayed connections when this signal aborts. They end anyway when either
+    // side disconnects, so this is a signal that never aborts.
     reservations.set(peer, { addr, signal: AbortSignal.any([]) })
     return { status: 'OK', expire: neverSeconds }
   }

@@ -5,9 +5,9 @@
  * Every directly connected peer that offers to relay is asked, until there are
  * `relayReservationsMax` reservations. A reservation lasts as long as the connection to its relay.
  *
- * libp2p cannot be left to do this. It never asks a relay again that has been away, or to which
- * there were two connections of which only the second has stayed. So the reservations are reviewed
- * here whenever a connection comes or goes, and from time to time.
+ * libp2p cannot be left to do this. It never asks a relay again once that relay has disconnected.
+ * Nor does it ask again if there were two connections to the relay, and the first has closed. So
+ * the reservations are reviewed here whenever a connection comes or goes, and from time to time.
  */
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'

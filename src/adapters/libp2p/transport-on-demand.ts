@@ -1,4 +1,8 @@
-/** Transports that only dial, and whose code is loaded when the first address needs it. */
+/**
+ * A stand-in for libp2p transports whose code is slow to load and that many peers never need, such
+ * as WebRTC. It claims the addresses for which `isNeededFor` is true, and loads the real transports
+ * at the first dial of one. It cannot listen.
+ */
 import { transportSymbol, type Transport } from '@libp2p/interface'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { TransportFactory } from './transport-set.ts'

@@ -1,10 +1,9 @@
 /**
  * A network within one process, for `dynamesh/testing`.
  *
- * It keeps the contract of `Network`, with real asynchrony: nothing is delivered within the call
- * that sends it, hellos are exchanged and checked, queues are bounded, `cut` stops all traffic. It
- * never loses, duplicates or reorders a message of a connection. Such faults are left to the
- * simulator.
+ * It behaves as a real `Network` does: nothing is delivered within the call that sends it, each end
+ * checks the other's handshake, queues are bounded, and `cut` stops all traffic. It never loses,
+ * duplicates or reorders a message of a connection. Such faults are left to the simulator.
  *
  * The networks find each other in a shared *hub*, a map by peer id. A *hello* is the handshake
  * message. Each connection has two *lanes*, which are queues for requests and for bulk data. A

@@ -125,8 +125,8 @@ export const undoCommand: Command = {
       const formats = new KeyFormats(model, clusterNames)
       const planning = { ...target, access, options, terminal, formats, saved, files, erased }
       await undo(invocation, { ...planning, onlyDeleted: invocation.switch('only-deleted') })
-      // This process has written files, so the running server is asked to look for them and back
-      // them up.
+      // `coming` has the files that the undo brings back. This process has written them itself, so
+      // the running server is asked to look for them and back them up.
       if (files.coming.size > 0) await runningBackup(invocation, terminal)
     })
     return exitCode.ok

@@ -1,7 +1,7 @@
 /**
  * Lets the *console*, the web page of `dynamesh browse`, look up the user accounts of
- * `dynamesh/better-auth`. The lists that store them have password hashes and tokens, so no table
- * shows them, and a user can only be searched for.
+ * `dynamesh/better-auth`. The lists that store them have password hashes and tokens, so the console
+ * does not show those lists. The operator can only search for one user.
  */
 import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
 import { accountsStore, findAccount, type Account } from '../access/accounts-store.ts'

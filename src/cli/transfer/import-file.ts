@@ -141,6 +141,8 @@ export class ImportFile {
     if (/^(504b0304|d0cf11e0)/.test(bytes.toString('hex', 0, 4)))
       throw badFile('this is a workbook or a ZIP archive; save the sheet as CSV, or unpack it', 1)
     const start = new TextDecoder(choices.encoding).decode(bytes)
+    // A file that is named like a table counts as JSON only if its start leaves no doubt. For any
+    // other name, a likely start is enough.
     const isJson = tableExtension.test(name)
       ? surelyJsonStart.test(start)
       : jsonExtension.test(name) || likelyJsonStart.test(start)

@@ -77,8 +77,10 @@ export class RecordedList {
   }
 
   /**
-   * Lets `peer.batch` and `moveEntry` accept the wrapper that `keep` returns. They recognise a
-   * collection by its `update` function. A batch then calls `record` for each of its writes.
+   * An app gets a collection with a history from `keep`, as a wrapper around its plain collection.
+   * This lets `peer.batch` and `moveEntry` accept that wrapper. They recognise a collection by its
+   * `update` function, so the wrapper's `update` is registered here. A batch then calls `record`
+   * for each of its writes to the wrapper.
    */
   admitToBatches(update: object, record: NonNullable<EntryWriting['record']>): void {
     this.#internals.collections.writings.set(update, { ...this.#writing, record })
@@ -162,6 +164,8 @@ export class RecordedList {
       observe(write)
       return answer
     }
+    // Without a check of the app, this one only observes. Listing it in `observers` makes the write
+    // go exactly as it would without any check.
     if (this.options.check === undefined) observers.add(check)
     return { ...this.options, check }
   }

@@ -91,6 +91,8 @@ function withEarlierFields(
   const earlier = fields.length === 0 ? before : { ...Object.fromEntries(kept), ...before }
   if (isSameValue(earlier, present)) throw new NothingToRestore()
   const value = validated(options.schema, earlier, () => present, type)
+  // This throws if the undo would change a field that a newer version of the app has converted to
+  // another field, since users of that version would never see the change.
   mustKeepSources(type, store, options.version ?? 1, value)
   // The id ends in a hash of the record, so Ada's and Ben's undo of this line get the same actor.
   const actorOfUndo = `<${id.slice(-12)}`
@@ -120,6 +122,8 @@ function countedBy(actor: string, before: DotNode, after: DotNode): DotNode {
  */
 function counterWithSum(actor: string, { values }: DotNode, sum: number): DotNode | undefined {
   if (sum === sumOf(values)) return undefined
+  // A count has the actor, a sequence number that rises with each change of the count, and last the
+  // actor's share of the sum as JSON.
   const sequence = (values.find(count => count[ACTOR] === actor)?.[COUNTER] ?? 0) + 1
   const others = values.filter(count => count[ACTOR] !== actor)
   return leafOf(...others, [actor, sequence, 0, JSON.stringify(sum - sumOf(others))])

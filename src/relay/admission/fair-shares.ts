@@ -20,13 +20,13 @@ export interface SharedTransfer {
 
 const heldBytesMax = 32 * 2 ** 20
 /**
- * The storage calls that one address may have under way. The bucket serves its calls in order, so
- * one address must not be able to fill its queue.
+ * The storage calls that one address may have under way. The storage, which is a bucket, serves its
+ * calls in order, so one address must not be able to fill its queue.
  */
 const storageCallsOfAddressMax = 4
 /**
- * A call counts once for each such number of bytes that it holds. So one address cannot tie up all
- * the memory in calls that wait for the bucket.
+ * A large storage call takes one of its address's slots for each such number of bytes that it
+ * holds. So one address cannot tie up all the memory in calls that wait for the storage.
  */
 const storageCallBytes = 2 ** 20
 

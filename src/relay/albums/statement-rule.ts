@@ -1,11 +1,16 @@
 /**
- * Computes an album's record (`record.ts`) after a *statement*, which is a member's list of the
- * files that her group needs. `album.ts` calls it.
+ * An *album* is a group's file store at a relay, and its *record* is the table of its files
+ * (`record.ts`). A member sends the relay a *statement*, which is the list of the files that her
+ * group needs. `album.ts` then calls this file to compute the album's next record.
  *
  * A file that the statement lacks is not deleted at once. It is *marked* with the time, and deleted
  * when a grace period has passed. Say that Ada removes a photo, and her statement leaves it out. If
  * Ben undoes that within the grace period, his statement names the photo again, and the mark is
- * taken off. A needed file that this album lacks is added if another album lends it (`sharing.ts`).
+ * taken off. A file is *listed* until it is deleted, whether or not it is marked.
+ *
+ * A group that replaces its invite link gets a new, empty album. The old album then *lends* it the
+ * files that the statement needs: the new album lists them, and their bytes stay in the old album,
+ * which is their *home* (`sharing.ts`).
  */
 import type { Statement } from '../../relay-formats/album.ts'
 import { dayMs, type FileLimits } from './limits.ts'
@@ -48,8 +53,9 @@ export function afterStatement(
  * still stores for a borrower.
  *
  * An album may list twice its quota, where the second half is meant for marked files. The files
- * here may use that half too. Otherwise a group that is above its quota would lose photos by
- * changing its link.
+ * that this function adds may use that half too. Otherwise the new album of a group that is above
+ * its quota could not take all files of the old album, and the group would lose photos by changing
+ * its link.
  */
 function withTakenOver(
   record: AlbumRecord,

@@ -3,8 +3,9 @@
  * tells the mailbox's subscribers once the append is durable.
  *
  * A *mailbox* is a group's log of encrypted *segments*, and its *listing* is the list of their
- * names. An append may *replace* older segments. Recent ones stay in memory for a moment, for
- * readers who have just listed them.
+ * names. An append may *replace* older segments, which deletes them. A reader who has just listed
+ * such a segment may still ask for it, so recently appended segments stay readable in memory for a
+ * moment.
  */
 import { mailboxSegmentBytesMax } from '../../dynamo/core/limits.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -85,7 +86,7 @@ export class MailboxServer {
 
   /**
    * Returns the calls of one mailbox. `id` has 64 hexadecimal digits in lower case. `address` is
-   * the caller's address, which may have to pay for an append.
+   * the caller's IP address, against whose quota an append may be counted.
    */
   mailbox(id: string, address = ''): MailboxPort {
     return {
@@ -118,9 +119,10 @@ export class MailboxServer {
   }
 
   /**
-   * Is called before each answer to a socket's heartbeat, which tells the client that its listing
-   * is current. `MailboxStore` overrides it, to check that no other process has taken over its
-   * bucket.
+   * Is called before the relay answers a socket's heartbeat. The client takes that answer to mean
+   * that it has missed no append, which may be untrue if another relay process has taken over the
+   * storage. So the subclass `MailboxStore`, which keeps mailboxes in a bucket, checks for that
+   * here.
    */
   checkFreshness(): void {}
 

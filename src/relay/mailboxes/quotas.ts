@@ -2,8 +2,11 @@
  * Counts what the mailboxes store, and decides whether an append may make a mailbox grow.
  * `limits/payers.ts` explains which address pays for a mailbox.
  *
- * A mailbox is a log of *segments*. Its *payer* is the address against whose quota it counts. A
- * write that frees space may exceed a quota by a *reserve*, because it must first store something.
+ * A mailbox is a group's log at the relay, and its files are *segments*. Its *payer* is the IP
+ * address against whose quota it counts, and the payer `everybody` stands for the whole relay.
+ *
+ * Even a member who wants to free space must first append a segment. So an append with
+ * `usesReserve` may exceed a quota a little, or a group at its quota could never delete anything.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { mailboxSegmentsMax } from '../../dynamo/core/limits.ts'
@@ -48,7 +51,9 @@ export function usageOfNames(payer: string, names: readonly string[]): Usage {
 }
 
 /**
- * A *label* is a segment's stored name, which includes the payer. The newest label's payer counts.
+ * Returns a mailbox's usage from the *labels* of its segments. A label is the name under which a
+ * segment is stored, and includes the payer at the time of its append. The payer in the newest
+ * label pays for the whole mailbox.
  */
 export const usageOf = (labels: readonly string[]): Usage =>
   usageOfNames(payerIn(labels.at(-1) ?? ''), labels.map(nameIn))
@@ -133,6 +138,8 @@ function byteShortage(
   )
   if (exceeded === undefined) return undefined
   const [exceededQuota] = exceeded
+  // The space that is left is the wanted growth, less the most by which it overshoots a quota. The
+  // reserve is left out of this.
   const growthBytes = after.bytes - before.bytes
   const excessBytes = Math.max(...needs.map(([quota, bytes]) => bytes - limits[quota]))
   return describe(limits, exceededQuota, growthBytes - excessBytes)

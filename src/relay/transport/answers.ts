@@ -1,7 +1,8 @@
 /**
  * An HTTP answer in a form that both Node.js and a Cloudflare Worker can send, and the refusals
- * that all routes share. A *refusal* is an error whose message is meant for the member. Its reason
- * labels a metric.
+ * that all routes share. A *refusal* is an error whose message is meant for the client that has
+ * made the request. Its `reason` is a key of `refusalStatuses`, which gives the HTTP status, and is
+ * also the label under which the relay's metrics count it.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

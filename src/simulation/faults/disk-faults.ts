@@ -29,7 +29,10 @@ export const slowDisk: FaultAction = scene =>
     return `${storage.slowness} times ${duration}`
   })
 
-/** The disks of all servers get slow, and their own callers write several times what they can store. */
+/**
+ * An overload. The disks of all servers get slow, while callers on those servers put two to five
+ * times as many values as the disks can store.
+ */
 export const burst: FaultAction = ({ cluster, random }) => {
   const servers = cluster.running().filter(({ parts }) => parts.profile.durable !== false)
   if (servers.length === 0 || servers.some(({ storage }) => storage.bytesPerMs < Infinity))
@@ -83,8 +86,9 @@ export const diskLoss: FaultAction = scene =>
   })
 
 /**
- * The disk is taken away from under the running peer: site data is cleared, a folder deleted, or a
- * disk unmounted, which comes back as it was.
+ * The disk is taken away from under the running peer. In half of the cases its rows are lost, as
+ * when site data is cleared or a folder is deleted. Otherwise it comes back with its rows, as an
+ * unmounted disk does.
  */
 export const diskGone: FaultAction = scene =>
   onVictim(scene, ({ storage }) => {

@@ -44,7 +44,10 @@ export const fullS3Codes: RegExp = /Full|Quota/
 
 /** The timings of a continuous backup. */
 export interface StreamTimes {
-  /** A commit that nobody waits for is sent after this time. */
+  /**
+   * How long the server collects its writes before it uploads them to the bucket. It uploads them
+   * sooner if a caller waits for the backup.
+   */
   readonly delayMs: number
   /**
    * A server that has sent nothing for this long counts as lost, and another may take over its
@@ -66,6 +69,9 @@ export interface BackupSettings extends StreamTimes {
   readonly secret: string
   /** The option as JSON, with which a command on this machine reads the same bucket. */
   readonly asOptions: () => Promise<object>
-  /** The variables for the bucket of the app's files, which keeps the deleted ones. */
+  /**
+   * The environment variables with which a command opens the bucket of the app's files. That bucket
+   * keeps deleted files for a while, so `dynamesh undo` can bring them back from there.
+   */
   readonly filesVariables?: Readonly<Record<string, string | undefined>> | undefined
 }

@@ -15,9 +15,10 @@ import type { PendingConnection, PendingConnections } from './pending-connection
 import type { Entrance, EntranceOptions } from '../transport-set.ts'
 
 /**
- * A misconfigured proxy drops the Upgrade header of WebSockets, and a page cannot see why its
- * socket failed. So for this long after such a request, the *list of peers* (`dynamesh.json`, which
- * a device fetches before it dials) reports the fault. A device tries again well within this time.
+ * A misconfigured proxy drops the Upgrade header of WebSocket requests, and a browser does not tell
+ * the page why its socket has failed. But a device fetches `dynamesh.json`, the *list of peers*,
+ * before it dials. So for this long after such a request, that file reports the fault. The device
+ * dials again well within this time, and then learns the reason.
  */
 const missedUpgradeMs = 120_000
 
@@ -53,6 +54,7 @@ export class PeerEntrance implements Entrance {
     )
   }
 
+  /** Call when a request for a WebSocket has come without its Upgrade header. */
   missedUpgrade(): void {
     this.#missedUpgradeAtMs = this.#options.clock.monotonicMs()
     this.#warnOnce('a request for a WebSocket came without its Upgrade header', noUpgradeText)

@@ -3,9 +3,9 @@
  *
  * A *target* is a peer, or an address whose peer is not known yet. A target without a connection is
  * redialled with backoff and jitter. A target on a worse transport than its addresses allow is
- * upgraded in the background. Success, a lost connection and the end of a *cut*, in which this peer
- * is offline on purpose, reset the backoff. At most `dialsMax` dials run at a time, each with a
- * timeout.
+ * upgraded in the background. The backoff is reset by a successful dial, by the loss of a
+ * connection that had lasted a while, and when this peer comes back from being offline on purpose.
+ * At most `dialsMax` dials run at a time, each with a timeout.
  *
  * Targets come from three sources: the addresses to `join` by, the peers that the store `want`s,
  * and the peers that relays or mDNS `announce`. A target's *reach* is how well it is connected: not
@@ -441,7 +441,8 @@ export class ConnectionSupervisor {
     if (link === undefined) return
     const now = this.#options.clock.monotonicMs()
     const { least, most } = laterWebRtcWaitMs
-    // A direct address is tried in the same attempt, and must not wait that long.
+    // One attempt tries both WebRTC and the peer's direct addresses. So if the peer has a direct
+    // address, the wait stays short, or the direct dial would be put off too.
     const mostMs = [...target.announced, ...target.addresses].some(isDirect) ? least : most
     const laterMs = Math.min(now - link.sinceMs, mostMs) * (0.5 + this.#options.fraction())
     link.webRtcDueMs = now + (link.earlyWaitsMs.shift() ?? Math.max(laterMs, least))

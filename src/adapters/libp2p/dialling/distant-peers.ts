@@ -92,7 +92,8 @@ export class DistantPeers {
     await this.#dependencies.dialler.dial(
       peer,
       this.#dependencies.addresses(peer) ?? [],
-      // The peer is not reached at present, so any of its addresses is an improvement.
+      // This argument says how the peer is connected now. The dialler tries only addresses that
+      // would be better, and with `'not'` that is all of them.
       'not',
       AbortSignal.timeout(demandDialMs)
     )

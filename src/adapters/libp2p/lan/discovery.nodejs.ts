@@ -1,6 +1,6 @@
 /**
  * mDNS discovery: finds the peers of a cluster on every private IPv4 network of this machine. An
- * answer is only a hint where to dial: the hello decides who is let in.
+ * answer only says where to dial, and admits nobody. The handshake on the connection decides that.
  *
  * Each network interface has a *link*, which is its mDNS socket. Queries ask for the cluster's
  * `tags`, which are DNS-SD service names. A *review* every few seconds follows the changes of the
@@ -163,7 +163,10 @@ export class MdnsDiscovery implements LanDiscovery {
   }
 }
 
-/** The addresses of the peers that run now. The caller itself stays unannounced. */
+/**
+ * Searches the LAN briefly, and returns the addresses of the cluster's peers that answer. The
+ * caller announces no address of its own.
+ */
 export async function searchLan(
   options: Pick<LanDiscoveryOptions, 'lan' | 'peerId' | 'clock'>
 ): Promise<readonly string[]> {

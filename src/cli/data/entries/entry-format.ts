@@ -1,12 +1,12 @@
 /**
- * Reads and edits an entry in a command, which has only gets and puts of bytes. The code that makes
- * the bytes is that of a collection, so an edit merges with a user's like any other. *Siblings* are
- * an entry's concurrent values, and an *actor* is a writer's id inside a CRDT value. A *loser* is a
- * value of a field that has lost to a concurrent edit, and that the entry keeps as a conflict.
+ * Reads and edits a collection's entries for the commands `put`, `import`, `undo` and `browse`. A
+ * command has no collection object, and can only get and put bytes. So this file runs a
+ * collection's own `Format` on them, which is the code that reads, merges and writes an entry's
+ * bytes. An operator's edit then merges with a user's like any other edit.
  *
- * `put`, `import`, `undo` and the console of `browse` use it. A collection either has a CRDT data
- * type, which may be a *record* with fixed fields, or a *codec*, which turns a whole value into
- * bytes. A `Format` is the collection's own code that reads, merges and writes those bytes.
+ * A collection has either a CRDT data type, such as a *record* with fixed fields, or a *codec*,
+ * which turns a whole value into bytes. An *actor* is a writer's id inside a CRDT value. A *loser*
+ * is a value of a field that has lost to a concurrent edit, and that the entry keeps as a conflict.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { PeerStatus } from '../../../store/api/status.ts'
@@ -56,9 +56,9 @@ const random = {
 /**
  * The device in whose name all commands write. Each edit here is made by a new actor, and an entry
  * with a counter, a set or a map stores a list of its actors. To keep that list short, a device
- * folds its old actors into one summary, but it may do so only with its own
- * (`store/crdt/retirement.ts`). If each command were a device of its own, nobody could fold their
- * actors, and an entry would grow with each command that edits it.
+ * folds its old actors into one summary, but it may fold only the actors that it has made
+ * (`store/crdt/retirement.ts`). If each command were a device of its own, no later command could
+ * fold its actors, and an entry would grow with each command that edits it.
  */
 const device = { peerId: 'command line', hasRefused: false }
 
@@ -130,7 +130,8 @@ export class EntryFormat {
     const exists = before.value !== undefined
     if (exists && this.#isSame(before.value, value)) return undefined
     // `needsDots` is true for a type that tells edits apart by their actors, as a counter, a set
-    // and a map do. A repeated edit could count twice there, so it gets a request name.
+    // and a map do. A repeated edit could count twice there, so it gets an idempotency key
+    // (`requestName`).
     const writer = new Actors(device, random).writer(
       this.#name,
       Date.now(),

@@ -14,7 +14,7 @@ import type { Terminal } from '../../shell/terminal/terminal.ts'
 const hexBytesShown = 256
 const hexBytesPerLine = 16
 
-/** Writes one value. */
+/** Writes one value: in the form for a person if `isReadable`, and otherwise as its exact bytes. */
 export async function writeValue(
   terminal: Terminal,
   value: Uint8Array,
@@ -31,8 +31,8 @@ export async function writeValue(
 }
 
 /**
- * Writes the value of a collection's entry, of which these are the siblings. False, with nothing
- * written, if they are anything else.
+ * If `values` are the siblings of a collection's entry, writes that entry as JSON. Otherwise it
+ * writes nothing, and resolves to false.
  */
 export async function writeEntry(
   terminal: Terminal,

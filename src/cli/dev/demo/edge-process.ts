@@ -57,7 +57,10 @@ export class EdgeProcess {
   #readyAtMs = 0
   /** Set for good when the demo ends. No process starts after that. */
   #isStopping = false
-  /** True while the page keeps this server stopped, so that its death causes no restart. */
+  /**
+   * True while the user has switched this server off in the demo's web page. It is not restarted
+   * then.
+   */
   #isSwitchedOff = false
   /** The latest restart after a death. It never rejects. */
   #restarting: Promise<void> | undefined

@@ -2,9 +2,10 @@
  * Writes the records of an export as a CSV table. Its columns are known only after the last entry,
  * so the rows wait in a temporary file.
  *
- * An object gets a column for each field. `ownColumns` are the columns that are no fields: the
- * list, the id, the expiry, the conflicts, the issues, and `value`, which holds an entry that does
- * not fit into columns.
+ * An entry that is an object gets a column for each of its fields. `ownColumns` names the other
+ * columns, which the export adds: the entry's list, id, expiry, conflicts and schema issues, and
+ * `value`, which holds a whole entry that cannot be split into columns. `rules.fieldOf(list)`
+ * describes the entries of a list by the app's model, as a `Field` whose `fallback` is its default.
  */
 import { open } from 'node:fs/promises'
 import { csvLines } from '../../../app/csv/write.ts'
@@ -118,6 +119,7 @@ export class Table {
   #roundTrips(value: unknown, column: string, field: Field): boolean {
     // UTF-8 cannot hold half of an emoji, which `slice` may leave.
     if (typeof value === 'string' && !value.isWellFormed()) return false
+    // A non-empty text, a number or a boolean is safe if the field's default has the same type.
     if (value !== '' && typeof value !== 'object' && typeof value === typeof field.fallback)
       return true
     const cell = value === null ? '' : value

@@ -172,9 +172,10 @@ export class GroupPeers {
   }
 
   #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
-    // An `invited` peer waits for the founder's data. A link that names an owner (`roster`) was
-    // made by that owner's device, which is its founder. If the app has made the link by
-    // `createInvite`, all devices join it, and nobody's data can be waited for.
+    // An `invited` peer waits for the founder's data. Whether there is a founder depends on the
+    // link. If the link names an owner (`roster`), that owner's device has made it, and is the
+    // founder. If the app has made the link by `createInvite`, no device is the founder, so there
+    // is nobody to wait for.
     const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),

@@ -8,8 +8,9 @@ import { realEnvironment } from '../../../store/support/environment.ts'
 import { pause } from '../../../store/support/pause.ts'
 
 /**
- * The wait must poll. The group's live state shows only the best of several mailboxes, and
- * `status()`, which shows all mailboxes, has no change event.
+ * A group with several relays has several mailboxes, and the wait is for all of them. It must poll,
+ * because only `status()` shows each mailbox, and `status()` has no change event. The live value
+ * `peer.group()` shows just the best of the mailboxes' states.
  */
 const pollMs = 50
 
@@ -21,6 +22,8 @@ export async function untilSettled(peer: Peer, timeoutMs: number): Promise<void>
 }
 
 function isSettled(peer: Peer): boolean {
+  // `isShared` says that this device's edits have reached another member or a mailbox, and
+  // `isInMailbox` that they have reached a mailbox.
   const { isKnown, mailbox, isInMailbox, isShared } = peer.group({ progress: true }).snapshot()
   const { mailboxes } = peer.status()
   if (!isKnown) return false

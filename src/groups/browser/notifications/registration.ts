@@ -19,17 +19,22 @@ import type { Entry } from './entry.ts'
 
 /** The subscription that the group's relays should have. */
 export interface Target {
+  /** The keys that derive from the group's link. `keys.id` names the mailbox to subscribe at. */
   readonly keys: NoticeKeys
   readonly cluster: string
   readonly relays: readonly string[]
   readonly personIds: readonly string[]
+  /** The scope of the service worker that holds the browser's push subscription. */
   readonly scope: string
   readonly subscription: Subscription
 }
 
 const withdrawalsMax = 64
 
-/** Returns the user's ids in this group. She has no id without the option `people`. */
+/**
+ * Returns the ids of the user's keys in this group. The list is empty in an app without the option
+ * `people`, which gives each person a key.
+ */
 export function personIdsOf({ membership }: GroupRecord): readonly string[] {
   return (membership?.keys ?? []).map(({ id }) => id).toSorted()
 }
@@ -42,6 +47,8 @@ export function registered(entry: Entry, target: Target, wallMs: number): Entry 
   const digest = toHex(sha256(utf8(JSON.stringify([keys.id, relays, scope, person, subscription]))))
   if (entry.registration?.digest === digest) return entry
   const number = nextNumber(entry)
+  // `reader` is what the service worker needs to decrypt the group's notifications. Its `seen` has
+  // each sender's latest sequence number, to drop replays, and starts empty under a new link.
   const readerState = entry.reader?.cluster === cluster ? entry.reader : { seen: [] }
   // The relays that get the new registration need no withdrawal of the old registration, since the
   // higher sequence number replaces it.

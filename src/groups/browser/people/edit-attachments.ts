@@ -3,8 +3,9 @@
  * (`groups/people/edits/edit-calls.ts`). Cy has added an entry with a photo while offline, and was
  * removed before it was sent. The file of edits that she hands to an owner must have the photo too.
  *
- * Such a file has the format of a group's backup, with the edits in place of the entries. `files()`
- * is `undefined` in an app without the option `files`, and then no attachment is packed or added.
+ * The file of edits then has the format of a group's backup, which has two parts: `files` holds the
+ * attachments, and `entries` holds the edits. `files()` gives the code of the app's option `files`.
+ * In an app without that option it is `undefined`, and no attachment is packed or added.
  */
 import type { UnsentEdit } from '../../api/people.ts'
 import type { Attachments } from '../../people/edits/edit-calls.ts'

@@ -1,13 +1,14 @@
 /**
  * Signs and verifies *cards*. A card is a device's entry in the group's list of people, the
- * *directory*, and says whose device it is and what she is called (`directory.ts`). Only the option
- * `history` loads this file, and sets it as `host.signedCards`.
+ * *directory*, and says whose device it is and what she is called (`directory.ts`). This file is
+ * loaded only in an app with the option `history`.
  *
  * Any member can write any card, so Eve could rename Ada, or pass her own device off as Ada's. With
  * this option, Ada signs her cards, and readers follow two rules:
  *
  * - For a person's name and for the owner of a device, a signed card outranks each unsigned one.
- * - Two keys are one person (`sameAs`) only if both keys have signed that.
+ * - A person can have several keys, and a card's `sameAs` names another key of the same person.
+ *   That claim counts only if both keys have signed it.
  *
  * An unsigned card still lists its person, because pages without the option write no other kind.
  */
@@ -34,8 +35,9 @@ import { hasSameJsonText, parsed } from '../../../dynamo/core/json-shapes.ts'
 import { originOf, type Signatures } from './signing.ts'
 
 /**
- * One reading of the directory verifies at most this many distinct signatures, and takes the rest as
- * missing. A device needs one or three, so only a flood reaches the bound.
+ * One reading of the directory verifies at most this many distinct signatures, and takes the rest
+ * as missing. A card has one signature, or three with `sameAs`, so only a flood of cards reaches
+ * the bound.
  */
 export const signaturesMax = 2000
 
@@ -60,7 +62,7 @@ export class SignedCards implements CardSigning {
     this.#signatures = signatures
   }
 
-  /** Signs one of `ownCards`. */
+  /** Signs one of this device's own cards, with the key of the person that it names. */
   async sign(group: KnownGroup, card: Card): Promise<Card> {
     const signAs = async (id: string, statement: string): Promise<string> => {
       const key = membershipOf(group).keys.find(each => each.id === id)
@@ -174,7 +176,8 @@ function withSignedCards(
   signed: readonly Card[]
 ): GroupPeople {
   const names = new Map<string, VersionedText>()
-  // A device signs nothing itself. If both Ada and Eve claim one device, it belongs to neither.
+  // A card is signed by a person's key and not by its device, so anybody can claim any device. If
+  // both Ada and Eve claim one device, it belongs to neither.
   const personByDevice = new Map<string, string | undefined>()
   for (const { person, name, device } of signed) {
     const id = people.personOf(person)?.id ?? person

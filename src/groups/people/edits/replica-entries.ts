@@ -52,6 +52,8 @@ export async function replicaEntries(
     if (!isWanted(place)) return
     const before = found.get(place)
     // The export may have a key more than once, as when a large record is split into parts.
+    // `lengthened` lifts the usual limit on a context's actors where the merge would otherwise
+    // forget one.
     const merged = before ? mergeRecords(lengthened(before.record, record.context), record) : record
     found.set(place, { key: key ?? before?.key, record: withValuesOf(before?.record, merged) })
   }

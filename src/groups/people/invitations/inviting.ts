@@ -4,8 +4,9 @@
  *
  * An invitation is stored in two places. A compare-and-swap document at a relay *offers* the
  * group's link to the guest (`invitation-register.ts`). The *roster*, the owners' signed list of
- * the group's people, has an entry for it, which needs a roster of format 2
- * (`../formats/roster.ts`).
+ * the group's people, has an entry for the invitation. Only format 2 of the roster has such entries
+ * (`../formats/roster.ts`). The code calls the document at the relay a *register*, and `host` gives
+ * it the device's storage and its relays.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
@@ -37,7 +38,10 @@ import { invitationEntriesMax, isRole, nameLengthMax } from '../formats/roster.t
 
 const dayMs = 86_400_000
 const lifetimeMs = { default: 14 * dayMs, max: 90 * dayMs } as const
-/** A guest often comes while the owner still looks, so a young invitation is read more often. */
+/**
+ * A guest often opens an invitation soon after it was made, while the owner's page is still open.
+ * So the interval between polls starts short, and grows as a share of the invitation's age.
+ */
 const watchEveryMs = { min: 5000, max: 300_000, shareOfAge: 0.25 } as const
 /**
  * Each poll costs two requests for each open invitation, so the interval grows with their number.
@@ -76,7 +80,11 @@ export function canInvite(group: KnownGroup): boolean {
   return roster?.format === 2 && roster.invitations.length < invitationEntriesMax / 2
 }
 
-/** The decision to change the group's link, if that is needed before an invitation. */
+/**
+ * Prepares a group for which `canInvite` is false. It asks for a roster of format 2 under a new
+ * link, which also drops the invitations that have ended and expired. `undefined` means that
+ * nothing needs to change.
+ */
 export const preparingToInvite: Decide = (plan, { group }) =>
   canInvite(group) ? undefined : { ...plan, format: 2 }
 
@@ -93,6 +101,8 @@ export async function invite(
   const { environment } = host
   const secret = toHex(environment.randomBytes(32))
   const token = toHex(environment.randomBytes(32))
+  // `guest` is the guest's key pair, and `access` opens the offer at the relay. `token`
+  // authenticates what is written into that offer.
   const { guest, access } = secretsOf(secret)
   const expiresAtMs = Math.floor(environment.wallMs()) + options.expiresInMs
   let relay = ''

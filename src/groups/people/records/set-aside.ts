@@ -11,12 +11,14 @@ import { boundedUnion, membershipOf, movedTo, rosterOf, withMembership } from '.
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
- * Returns the record at the link `invite`, with its storage marked for that treatment, which is
- * called *setting it aside*. `invite` must be a link that the device has never had.
+ * Returns the group's record, moved to the link `invite`. The record marks the old storage as *set
+ * aside*, so that the next start saves its unsent edits and deletes it. `invite` must be a link
+ * that the device has never had.
  *
- * The device's present link, and the earlier links in `replaces`, are recorded as *abandoned*.
- * `movedTo` takes no data along from an abandoned link. Cy's devices share that list, so her
- * laptop, which may be at any of those links, leaves its data behind too.
+ * The mark comes from a list of *abandoned* links. This function adds the device's present link to
+ * that list, and the earlier links in `replaces`. `movedTo`, the ordinary move to a new link, takes
+ * no data along from an abandoned link. Cy's devices share the list, so her laptop, which may be at
+ * any of those links, leaves its data behind too.
  */
 export function movedAside(
   group: KnownGroup,

@@ -2,15 +2,17 @@
  * Lets any member repair a relay that has lost *rosters*, the owner's signed announcements of the
  * group's new invite links (`../formats/roster.ts`).
  *
- * Ada removes Cy, and then the relay is restored from an older backup. A member who has missed the
- * removal would now go on syncing with Cy. Ben, who has seen it, cannot sign a roster, but he can
- * replay Ada's.
+ * Ada, the owner, removes Cy by a roster. Then the relay is restored from an older backup, which
+ * lacks that roster. A member who was offline during the removal would never learn of it, and would
+ * go on syncing with Cy. Ben has seen the roster. He cannot sign one himself, but he can send Ada's
+ * signed bytes to the relay again.
  *
- * Each roster is one signed *segment* in a *register*, a mailbox at each relay
- * (`../formats/register.ts`). A relay takes a segment only on top of the segments that it was
- * signed for. So an owner's rosters form an append-only log, of which each device keeps a copy. A
- * restored relay has a prefix of that log, and the device appends the rest. It does the same for
- * the *forwards*, the registers of former owners and at former relays.
+ * A relay stores the rosters of one signer in a log called a *register* (`../formats/register.ts`).
+ * Each roster is one signed file of that log, a *segment*. A relay takes a segment only on top of
+ * the segments that it was signed for. So an owner's rosters form an append-only log, of which each
+ * device keeps a copy. A restored relay has a prefix of that log, and the device appends the rest.
+ * It does the same for the *forwards*, the registers of former owners and at former relays. `host`
+ * gives this code the device's storage and its relays.
  */
 import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
 import { membershipOf, ownersKeyOf, updateGroup, withMembership } from '../records/membership.ts'
@@ -27,8 +29,9 @@ export interface RosterReading extends Reading<Roster> {
 }
 
 /**
- * Returns the register with the rosters of `signer`, once for each relay. It can be written if `key`
- * or a key of this person is the signer's.
+ * Returns the register with the rosters of `signer`, once for each relay. This device can add a new
+ * roster to it only if it has the signer's private key, either as `key` or among its user's own
+ * keys.
  */
 export function rosterRegisters(
   host: PeopleHost,

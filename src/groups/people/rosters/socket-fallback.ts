@@ -1,11 +1,13 @@
 /**
- * Keeps one request working after a change of network: the listing by which a device checks whether
- * its group has a new invite link.
- *
- * When a phone goes from Wi-Fi to mobile data, HTTP/2 keeps sending requests into its dead
- * connection for up to a minute. A group's mailbox falls back to a new WebSocket in that case. This
- * check must do so too, because a peer may sync only for 30 seconds after each check
+ * Keeps the check for a new invite link working after a change of network. A group's owner
+ * announces a new link in a *mailbox*, which is a log at a relay. A device checks for that by
+ * asking for the mailbox's list of files. Its peer may sync for only 30 seconds after each check
  * (`roster-gate.ts`).
+ *
+ * When Ada's phone goes from Wi-Fi to mobile data, HTTP/2 keeps sending requests into the dead
+ * connection for up to a minute. Her checks would get no answer, and her peer would stop syncing.
+ * So an unanswered check is repeated on a new WebSocket, which opens a new connection. The mailbox
+ * with the group's data does the same for its own requests.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { MailboxPort, RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'

@@ -6,8 +6,11 @@
  *
  * The *ledger* is the one object that keeps the quotas of all mailboxes (`ledger-object.ts`). A
  * mailbox holds a *reservation* of bytes there, with some *headroom* beyond its size, and asks the
- * ledger only when it outgrows that reservation. The *payer* is the IP address whose quota it
- * counts against.
+ * ledger only when it outgrows that reservation. The *payer* is the IP address against whose quota
+ * the mailbox counts.
+ *
+ * `usesReserve` has nothing to do with a reservation. It marks an append that frees space, and that
+ * may therefore exceed a limit a little.
  */
 import type { AppendResult } from '../../../dynamo/ports/mailbox.ts'
 import type { SegmentHeader } from '../../../relay-formats/envelope.ts'
@@ -95,7 +98,11 @@ export class StoredMailbox implements SegmentStorage {
     })
   }
 
-  /** Expires the mailbox, and gives back what a crash has left reserved. */
+  /**
+   * Runs at the object's alarm. It deletes the mailbox if that has been idle for too long, or is
+   * empty. It also tells the ledger the mailbox's true reservation, which frees any bytes that a
+   * crash has left reserved.
+   */
   maintain(): Promise<void> {
     return this.#changes.run(async () => {
       const { record } = this.#tables

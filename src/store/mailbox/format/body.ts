@@ -66,7 +66,7 @@ const summaryFields = {
    */
   writer: peer(2),
   wallMs: uint(3),
-  /** True tells all members to upload nothing. */
+  /** True if the mailbox was emptied on purpose. Members must then upload nothing to it. */
   isErased: bool(4)
 }
 

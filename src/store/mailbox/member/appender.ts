@@ -8,7 +8,8 @@
  * *checkpoint*, its record of the segments that it has merged (`known`, see `checkpoint.ts`).
  *
  * An entry is all that the mailbox has of one key, and its *place* identifies that key. A newer
- * entry *shadows* the older ones at its place.
+ * entry *shadows* the older ones at its place. A segment whose entries are all shadowed is *dead*.
+ * A segment's *manifest* is its table of contents, which this device stores.
  *
  * The relay refuses a segment if the mailbox is full. A refusal shows the mailbox's *capacity*,
  * which is remembered for a while. The *reserve* is extra space that ordinary edits may not use, so
@@ -133,7 +134,10 @@ export class Appender {
     return undefined
   }
 
-  /** Replaces all segments of a listing by an empty one, without reading them. */
+  /**
+   * Replaces all segments of a listing by an empty one, without reading them. With `isErased`, the
+   * new segment tells all members to upload nothing more.
+   */
   async replaceAll(names: readonly string[], isErased: boolean): Promise<void> {
     const { known, client } = this.#exchange
     await known.contents()
@@ -171,9 +175,11 @@ export class Appender {
     if (result.status === 'stored') return undefined
     if (result.status === 'conflict') throw conflictError()
     const capacity = {
-      // The capacity is below the size that was just refused. For an append without the reserve,
-      // the relay's `freeBytes` gives a further bound. Both are needed, because `freeBytes` leaves
-      // out the reserve, and a relay may round sizes up.
+      // The relay does not state the capacity, so this takes the lower of two upper bounds. One is
+      // that the refused size did not fit. The other is the present size plus the relay's
+      // `freeBytes`. That second bound is wrong for an append that may use the reserve, because
+      // `freeBytes` leaves the reserve out. It is not enough by itself either, because a relay may
+      // round sizes up.
       bytes: Math.min(bytesAfter - 1, usesReserve ? Infinity : bytesBefore + result.freeBytes),
       message: result.message,
       untilMs: run.clock.monotonicMs() + capacityKnownMs

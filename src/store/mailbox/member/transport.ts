@@ -1,7 +1,7 @@
 /**
  * Keeps a WebSocket to a *mailbox*, the log of a group's data at a relay, and chooses between that
- * socket and HTTP for each small request. `mailbox-client.ts` makes the requests. Each can be
- * repeated, so one may go both ways.
+ * socket and HTTP for each small request. `mailbox-client.ts` makes the requests. Each request is
+ * idempotent, so it is safe to send the same one both by HTTP and on the socket.
  *
  * A socket is dialled when the relay has answered by HTTP, or when an HTTP request stays
  * unanswered. None is dialled while requests fail, because Firefox delays each WebSocket that
@@ -47,7 +47,7 @@ export class Transport {
     this.#options = options
   }
 
-  /** `undefined` unless it is open. */
+  /** The socket, or `undefined` unless it is open. */
   get socket(): SocketClient | undefined {
     return this.#socket?.isOpen === true ? this.#socket : undefined
   }
@@ -68,7 +68,7 @@ export class Transport {
     return result
   }
 
-  /** The next answer by HTTP brings a new socket. */
+  /** Closes the socket. A new one is dialled after the next answer by HTTP. */
   close(): void {
     this.#cancelDial?.()
     this.#socket?.close()
@@ -111,7 +111,9 @@ export class Transport {
       closed: wasOpen => {
         this.#socket = undefined
         if (wasOpen && clock.monotonicMs() - startMs >= steadyMs) this.resetBackoff()
-        // After silence, the request that is under way tells whether the relay can be reached.
+        // `closed` is not called for a socket that was dialled after silence and never opened. An
+        // HTTP request is still under way then, and its result tells whether the relay can be
+        // reached.
         if (wasOpen || cause === 'after an answer') this.#options.closed(wasOpen)
       }
     })

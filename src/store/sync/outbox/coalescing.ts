@@ -59,8 +59,9 @@ export class Coalescing {
     // coalesced write would look like an edit of the old item. Her role may allow her to delete and
     // to add, but not to edit.
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
-    // Edits under two schema versions stay apart too. Their changes may have different units, so
-    // after a rejection each is applied to the server's value by itself (`rebasing.ts`).
+    // Edits under two schema versions stay apart too. If the servers reject a write, the device
+    // applies just the user's `change` to the servers' value, and sends that (`rebasing.ts`). One
+    // version may count euros and the next cents, so changes of two versions cannot be added up.
     const versions = [entry, earlier].flatMap(({ change }) => change?.version ?? [])
     return (isStep === true || new Set(versions).size > 1) && this.#hasCapacityForStep(entry)
   }

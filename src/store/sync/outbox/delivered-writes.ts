@@ -13,7 +13,8 @@
  * - A *receipt* is what the device remembers of a write's acknowledgement.
  * - A *retained* write stays on the device's disk after the acknowledgement, for a resend.
  * - A *repetition* is an attempt whose write the owners had already. Their answer does not say what
- *   the key holds now, so the receipt has `isUnreadRepetition` until a read has found the write.
+ *   the key holds now, so the receipt has `isUnreadRepetition` until a read has found the write. If
+ *   the attempt was a resend of a write that seemed lost, the receipt also has `isUnreadResend`.
  * - An *echo* is the device's own write as a read has shown it before the acknowledgement came.
  */
 import { writeOf } from '../../../dynamo/core/versions/order.ts'
@@ -117,9 +118,10 @@ export class DeliveredWrites {
     // value is made by a server, so no device retains it. If a restore brings the old code back,
     // only a resend of her write can take that code away again.
     if (receipt.isRetained && entry.hasExpiredIn(record)) return true
-    // `isChecked` says that the servers validate each write by its user's role. Ben's later edit
-    // contains Ada's change, but after a restore his role may not be allowed to bring that change
-    // back. So her device keeps its write.
+    // `isChecked` says that the servers validate each write by its user's role. Say that Ada
+    // changes a field that only her role may change, and Ben then edits another field. His write
+    // contains her change. If a restore loses both, the servers may refuse to take her change from
+    // him. So her device keeps its own write.
     const isChecked = this.#dependencies.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isRetained && isChecked && !isDeleted(record)) return true
     // The write is seconds old, so the servers' continuous backup may have neither it nor the edit
@@ -145,7 +147,8 @@ export class DeliveredWrites {
     state.echo = receipt.earlierEcho
     entry.mayBeStoredElsewhere = true
     if (!receipt.mayBeOfOtherAttempt) {
-      // The resent write gets a new dot, but later writes that were lost with it know it by its old
+      // The condition excludes a receipt whose dot may belong to an attempt with other bytes. The
+      // resent write gets a new dot, but later writes that were lost with it know it by its old
       // one. So the entry adds the old dot to its context, and lists it as its *former dot*. The
       // owners can then put the resent writes in their first order
       // (`dynamo/core/versions/lost-dots.ts`).
@@ -153,8 +156,9 @@ export class DeliveredWrites {
       entry.seen = { ...entry.seen, context }
       entry.nameFormerDot(receipt.dot)
     }
-    // Entries are sent in the order of their `rank`, and one that was loaded from disk has rank 0.
-    // It waits for the earlier entries of its key, so it must not rank before them.
+    // Entries are sent in the order of their `rank`, lowest first, and an entry that was loaded
+    // from disk has rank 0. But this entry must also wait for the earlier entries of its key. So
+    // its rank is raised to the highest of theirs.
     for (const { number, rank } of this.#entries.of(entry.name))
       if (number < entry.number) entry.rank = Math.max(entry.rank, rank)
     this.#entries.move(entry, state)

@@ -9,7 +9,10 @@
  * - *Withdrawn*: it leaves the outbox, and its call fails.
  *
  * A write is *accepted* once its call has resolved or has stopped waiting. The app then relies on
- * the write, so it is never withdrawn for an answer of the owners.
+ * the write, so it is never withdrawn because of an answer of the owners.
+ *
+ * A *batch* is the puts and deletes of one call of `peer.batch`. Its deletes are sent only after
+ * all its puts have succeeded.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
@@ -59,9 +62,10 @@ export class FailedWrites {
    */
   postponed(entry: OutboxEntry, outcome: PutOutcome | undefined): void {
     if (!this.#entries.contains(entry) || entry.stage !== 'waiting') return
-    // The sender postpones a write that validation has rejected only just after the user's role has
-    // changed, when the server may still judge by the earlier role. That is decided within seconds,
-    // so the callers go on waiting to hear the result.
+    // A write that fails the servers' validation (`'rejected'`) is normally refused, and does not
+    // come here. The exception is just after the user's role has changed, when a server may still
+    // judge by the earlier role. That passes within seconds, so the callers go on waiting for the
+    // result.
     if (outcome?.status === 'rejected') return
     // A missed quorum and an overload say nothing about the write itself.
     const isOwnersAnswer =
@@ -115,8 +119,9 @@ export class FailedWrites {
   refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
     const { state } = entry
     if (!this.#entries.contains(entry) || state.stage !== 'waiting') return
-    // A write that only removes something which a restore has lost takes no later edits with it,
-    // because those do not need it (`Waiting.onlyRemovesLost`).
+    // Say that a restore has lost Ben's tick of a box, and his write that unticks the box is
+    // rejected. That write only removes what is gone anyway (`onlyRemovesLost`). His later edits do
+    // not need it, so they are not refused with it.
     const later = state.onlyRemovesLost && state.isAccepted ? [] : this.#entries.builtOn(entry)
     for (const each of later) {
       each.mayBeStoredElsewhere ||= entry.mayBeStoredElsewhere

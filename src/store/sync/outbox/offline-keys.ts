@@ -19,10 +19,15 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 
 interface OfflineKey {
-  /** Its latest accepted write. */
+  /**
+   * The key's latest offline write. The outbox calls a write *accepted* once the app relies on it.
+   */
   readonly latest: OutboxEntry
   readonly partition: number
-  /** True if the replica here has no copy of it, as far as that is known without the disk. */
+  /**
+   * True if this peer's replica seems to have no copy of the key, so that `status().keys` must
+   * count the key in addition. It is judged without reading the disk.
+   */
   readonly isNew: boolean
 }
 

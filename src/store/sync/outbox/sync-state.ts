@@ -3,9 +3,10 @@
  * outbox and the calls in flight. They only observe: a write is sent the same way whether or not
  * anybody subscribes.
  *
- * Each state belongs to a *scope*: one key, one list, or the whole peer (`sync-scopes.ts`).
- * `#reasons` lists what keeps a scope from being on the server, and the first reason is its state.
- * There are three kinds of readers:
+ * Each state belongs to a *scope*, which here is not a collection's scope, but whatever the caller
+ * asks about: one key, one list, or the whole peer (`sync-scopes.ts`). `#reasons` lists what keeps
+ * a scope from being on the server, and the first reason is its state. There are three kinds of
+ * readers:
  *
  * - *Subscribers*, in this tab, each follow the state of one scope.
  * - *Followers* are the other tabs. They get the states of all scopes, which takes a *walk* through
@@ -51,14 +52,16 @@ const checkEveryMs = 250
  */
 const promptRefusalsMax = 2000
 /**
- * Finding the states of all scopes takes a walk through the outbox. So the next walk waits this
- * long for each scope that it has found.
+ * Finding the states of all scopes takes a walk through the outbox, which is slow if the outbox is
+ * large. So the pause between two walks grows by this much for each scope that the last walk has
+ * found.
  */
 const pauseMsPerScope = 0.1
 
 /**
- * How long a rejected call keeps its scopes at `'refused'`. That is enough for a user to notice.
- * Its caller has had the error, and may go on to wait until the other writes are on the server.
+ * How long a rejected call keeps its scopes at `'refused'`. That is long enough for a user to
+ * notice. The mark then expires, because the caller has had the error, and may now be waiting for
+ * the state `'on the server'` for its other writes.
  */
 const rejectedMs = 5000
 
@@ -241,7 +244,9 @@ export class SyncStates {
     if (!isStoreError(error) || error.code === 'ERR_ABORTED') return
     const { outbox, run } = this.#peer
     if (error.outcome !== 'none' && outbox.takesBatch) return
-    // The scopes of the lists come last, so that the marks of many keys do not push them out.
+    // `scopesOf` gives a key's own scope first, and then the wider ones. `#failedScopes` is bounded
+    // and evicts its oldest marks. So the wider scopes are marked last, or the many keys of a large
+    // batch would evict them.
     const scopes = keys.map(key => scopesOf({ key }))
     const names = new Set([...scopes.map(([own]) => own), ...scopes.flatMap(all => all.slice(1))])
     this.#recordFailure([...names], run.clock.monotonicMs() + rejectedMs)
@@ -342,9 +347,9 @@ export class SyncStates {
   }
 
   /**
-   * Sends a state without waiting for the next walk. A state that takes back `'on the server'` must
-   * reach a tab before the answer to its call does, or the user would see an unsent edit marked as
-   * safe.
+   * Sends a state without waiting for the next walk. Say that Ada edits in a follower tab that
+   * shows `'on the server'`. The new state must reach her tab before her call resolves, or she
+   * would see an unsent edit marked as safe.
    */
   #sendAtOnce(scopes: readonly string[], state: SyncState): void {
     if (this.#followers.size === 0) return
@@ -417,8 +422,10 @@ export class SyncStates {
     for (const stage of ['refused', 'waiting', 'held'] as const)
       for (const { key } of this.#entriesAt(stage, scope))
         yield { state: stage === 'refused' ? 'refused' : this.#stateOfUnsent(key), key }
-    // An unsent dependent write, such as "submit", also counts in the scopes of the writes that it
-    // has waited for (`dependent-writes.ts`).
+    // A *dependent* write is sent only after the writes before it (`dependent-writes.ts`). Say that
+    // Ada saves a report and presses "submit". Until "submit" is sent, it also counts in the
+    // report's scopes. Otherwise she would see `'on the server'` there, and might close the page
+    // too early.
     for (const [{ key }, { names }] of this.#peer.outbox.dependents.earlierScopes)
       if (scope === undefined || names.has(scope.id))
         yield { state: this.#stateOfUnsent(key), scopes: scope ? [scope.id] : [...names] }

@@ -36,7 +36,10 @@ export class FetchedList {
   #watch: ListWatch | undefined
   #error: StoreError | undefined
   #refetches = 0
-  /** The state of the cache row which says that the whole list is cached (its *span mark*). */
+  /**
+   * Once the cache has the whole list, it stores a row that says so. This field tells whether that
+   * row has reached the disk.
+   */
   #completenessRow: 'nowhere' | 'being written' | 'on the disk' = 'nowhere'
 
   constructor(dependencies: FetchedListDependencies, list: Uint8Array) {
@@ -82,9 +85,9 @@ export class FetchedList {
   }
 
   /**
-   * Stops fetching. `isFollowed` stays true, so the cache still does not evict the list. That
-   * matters while the peer stops: its last reads still add copies to the cache, and would otherwise
-   * push this list out.
+   * Stops fetching. The cache does not evict a list for which `isFollowed` is true, and it stays
+   * true here on purpose. While the peer stops, its last reads still add copies to the cache, which
+   * would otherwise push this list out.
    */
   stop(): void {
     this.#following?.abort()
@@ -117,6 +120,7 @@ export class FetchedList {
     return this.isFollowed
   }
 
+  /** A full replica's list does not count as whole while its first download is under way. */
   get #isWhole(): boolean {
     const { view, run } = this.#dependencies.peer
     return view.cache.isWhole(this.list) && !run.protocol.isPartlySynced

@@ -18,30 +18,37 @@ import type { RangeChange, WatchChange } from '../../api/requests.ts'
 /** The limits of one patch. They keep it so small that the tab can draw between two patches. */
 export const patchMax = { items: 256, bytes: 256 * 1024 } as const
 
-/** An item as it is shown. A tab makes siblings and a context of it only when it needs them. */
+/**
+ * One item of a range, as the watch shows it. The tab turns the record into the siblings and the
+ * context that the app sees only when it needs them.
+ */
 export interface ShownItem {
   /** The second part of its key, as a name (`toMapKey`). */
   readonly name: string
-  /** The leading tab shares it with the running peer, so callers get only copies of its values. */
+  /**
+   * In the tab that runs the peer, this is the peer's own object and not a copy. So the app must
+   * get only copies of its values.
+   */
   readonly record: WholeRecord
 }
 
 /** What a tab needs, beside the records of a patch, to build the results that the app sees. */
 export interface RecordReader {
-  /** The peer ids of the members that wrote them, by replica id. */
+  /** The peer ids of the members that wrote the records' siblings, by replica id. */
   readonly writers: ReadonlyMap<string, string>
+  /** The cluster's key for turning a record's vector clock into a context token for the app. */
   readonly seal: Pick<ContextSeal, 'cluster' | 'tag' | 'key'>
   /** True for records that were read from the database before the peer ran. */
   readonly isEarly: boolean
 }
 
-/** What a tab needs to know of a view beside what applications see. */
+/** The fields of a view that only the tab's own code reads, and that the app does not see. */
 interface ViewStatus {
   /** False on a device that knows that it is offline, and has nothing of the key or the range. */
   readonly isKnown: boolean
   /**
-   * True if an edit may be made to it at once: it is current, or the device knows that it is
-   * offline.
+   * True if an edit may build on this view without a read from the owners first. That is so if the
+   * view is current, or if the device knows that it is offline.
    */
   readonly isEditable: boolean
   /**
@@ -65,7 +72,10 @@ export interface RangeState extends Omit<RangeChange, 'entries'>, ViewStatus {
    * yields for the whole list.
    */
   readonly isFirstLoad?: boolean
-  /** True if the owners themselves may lack items. Callers are then not told `isWhole`. */
+  /**
+   * True if the owners themselves may lack items. The app is then not told that the list is whole
+   * (`isWhole`).
+   */
   readonly isOrphaned?: boolean
 }
 

@@ -1,6 +1,6 @@
 /**
- * The watches of a running peer. There is one for each key and one for each list, however many
- * readers in however many tabs they have.
+ * The watches of a running peer. A *reader* is one subscription to a key or to a range of a list,
+ * in any tab. All readers of one key share one watch, and so do all readers of one list.
  *
  * Each reader gets a stream of *patches*, which are the differences to what it has. A watch only
  * sets the reader's `changeFlag`, and the patch is made when the reader asks, so a slow reader gets
@@ -115,10 +115,10 @@ export class Watches {
   }
 
   /**
-   * Makes a stream send a patch that carries this `mark`, as a barrier. A tab uses it to learn when
-   * its copy of the data has caught up with its own writes. A write is in the local view before its
-   * call is answered. So the patch that brings the mark back has all writes that were answered
-   * before the tab sent the mark.
+   * Makes a stream send a patch that carries the number `mark`, as a barrier. By that a tab learns
+   * when its copy of the data has caught up with its own writes. Say that Ada's put has resolved,
+   * and her tab then sends the mark 7. A write is in the local view before its call resolves. So
+   * once the tab has the patch with the mark 7, its copy has her write.
    */
   mark(id: string, mark: number): void {
     const { reader } = this.#streams.get(id) ?? {}
@@ -172,7 +172,11 @@ export class Watches {
     return shared
   }
 
-  /** Connects the watches to the current run. */
+  /**
+   * Connects the watches to the peer's current run, which is replaced when its storage is reopened.
+   * The cache learns which keys and lists are watched, so that it prefers to keep their copies. The
+   * local view learns which watches to tell of a changed key.
+   */
   #attach(): void {
     this.#peer.view.cache.need({ watchedKeys: this.#keys, watchedLists: this.#lists })
     this.#peer.view.watchesOf = key => this.#watchesOf(key)
@@ -234,8 +238,8 @@ export class Watches {
     try {
       while (!state.hasLeft && !shared.ended.signal.aborted) {
         reader.changeFlag.clear()
-        // While a large batch is being shown in several steps, no patch is made, so that none has
-        // half of it.
+        // A large batch of writes enters the local view in several steps, and `showing` resolves
+        // after the last. No patch is made until then, or the reader would see half of the batch.
         const { showing } = this.#peer.view.overlay
         const patch = showing === undefined ? reader.take() : undefined
         if (patch === undefined) await (showing ?? reader.changeFlag.wait())
