@@ -1,7 +1,10 @@
 /**
- * Limits concurrent downloads, and runs those of one file one after the other, so that the later
- * ones can find the file in the cache. A browser opens six connections to a host, so a gallery
- * would otherwise keep uploads and the app's own requests waiting.
+ * Limits how many files a device downloads at a time. A browser opens only six connections to a
+ * host. Without a limit, a gallery of photos would take all six, and uploads and the app's own
+ * requests would have to wait.
+ *
+ * Several downloads of the same file run one after the other, so that the later ones can find the
+ * file in the cache.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import { Semaphore } from '../store/support/semaphore.ts'

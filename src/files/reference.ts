@@ -61,9 +61,9 @@ export const isHash = (text: unknown): text is string =>
   typeof text === 'string' && /^[\da-f]{64}$/.test(text)
 
 /**
- * Escapes a name as a segment of a path: `board:42` becomes `board_3a42`. No file system confuses
- * two segments. A segment that is too long for a folder's name goes on in the next folder, after
- * `_/`.
+ * Escapes a name as a segment of a path: `board:42` becomes `board_3a42`. Capital letters are
+ * escaped too, so even a file system that ignores case keeps two names apart. A segment that is too
+ * long for a folder's name goes on in the next folder, after `_/`.
  */
 export function segmentOf(name: unknown, what: string): string {
   const bytes = typeof name === 'string' && name.isWellFormed() ? [...utf8(name)] : []

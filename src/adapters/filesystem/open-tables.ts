@@ -8,8 +8,8 @@ import process from 'node:process'
 import type { OpenOptions } from 'classic-level'
 
 /**
- * A heap limit up to this size indicates a small machine or container, of whose memory Node.js
- * takes half.
+ * Node.js sets its heap limit to half of the memory of a small machine or container. So a heap
+ * limit up to this size indicates that memory is short.
  */
 const smallHeapBytesMax = 512 * 1024 * 1024
 /** The least that LevelDB allows: 64 tables of 1 MB, and ten other files. */

@@ -15,7 +15,10 @@
 import { cachedPagesMax, earlyPagesMax } from '../../dynamo/core/limits.ts'
 import type { PackedRow } from './packed-rows.ts'
 
-/** All small rows whose keys are from `from` to `last`, both included. */
+/**
+ * All small rows whose keys are from `from` to `last`, both included. A large row has an IndexedDB
+ * record of its own, and is in no page.
+ */
 export interface Page {
   readonly from: string
   readonly last: string

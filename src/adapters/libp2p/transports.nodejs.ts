@@ -32,6 +32,7 @@ import { usesTurn } from './dialling/turn-use.ts'
 export const nodejsTransports: TransportSet = {
   noise: { crypto: nodejsNoiseCrypto, tune: avoidCopies },
   connectionsMax: connectionsMaxNodejs,
+  // A `barrier` is a reason why a platform must not dial an address. Node.js has none.
   barrier: () => undefined,
   afterTurn: run => void setImmediate(run),
   iceObstacle: async () => ({
@@ -63,8 +64,9 @@ export async function loadTransports(
 }
 
 /**
- * Returns the transports for relays and WebRTC. WebRTC is loaded on demand unless the peer listens
- * by it, because loading takes hundreds of milliseconds and most peers never need it.
+ * Returns the transports for relays and WebRTC. Loading WebRTC takes hundreds of milliseconds, and
+ * most peers never need it. So it is loaded only when an address needs it, unless the peer listens
+ * by WebRTC. A client also puts off the transport for relays in that way.
  */
 async function relayAndWebRtcTransports(
   options: TransportOptions,

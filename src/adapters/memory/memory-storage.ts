@@ -118,12 +118,16 @@ class MemoryStorage implements Storage {
 }
 
 /**
- * Up to this many new keys are inserted one by one: to copy the list is far cheaper than to merge
- * it.
+ * Up to this many new keys are inserted one by one. Each insertion copies the sorted list, but a
+ * few copies are far cheaper than the merge in `#refresh`, which checks every key.
  */
 const insertedMax = 16
 
-/** Keys, sorted lazily. */
+/**
+ * The storage's keys, which are sorted only when a scan needs them. New keys wait in `#added`. A
+ * deleted key is only counted, and stays in the list until `#refresh` finds that it no longer
+ * exists.
+ */
 class SortedKeys {
   readonly #exists: (text: string) => boolean
   #sorted: readonly string[] = []

@@ -1,7 +1,10 @@
 /**
- * The routes of the *console*, the web page of `dynamesh browse`, that name all lists of the
- * cluster, and search all of them for an id. An answer's `gap` is a sentence that says why it may
- * be incomplete.
+ * Two routes of the *console*, the web page of `dynamesh browse`. `listsOf` names all lists of the
+ * cluster, and `find` searches all lists for an id. An answer's `gap` is a sentence that says why
+ * the answer may be incomplete.
+ *
+ * An *internal* list is one that dynamesh keeps for itself, such as for sessions and teams. A list
+ * that `hasSecrets`, such as one with password hashes, is never searched.
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'

@@ -34,6 +34,8 @@ export function backingUp(
     const warn = (message: string): void => logger?.warn(message)
     try {
       if (backup === undefined) {
+        // If this server had a backup before, that backup will lack the commits of this run. The
+        // server records that, so that a later restore can warn of the gap.
         await recordBackupGap(peer, warn)
         return undefined
       }

@@ -1,6 +1,7 @@
 /**
- * Where a peer listens. Ports are tried before the peer is made: a peer starts with whatever
- * addresses it can get, while a person who named a port wants to know at once that it is taken.
+ * Builds the addresses on which the command line's peer listens, and checks their ports. The check
+ * runs before the peer is made, because a peer would start with whatever addresses it can get. A
+ * person who has named a port wants to know at once that it is taken.
  */
 import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'

@@ -37,7 +37,10 @@ export class RowReader {
   readonly unknown: Set<string> = new Set()
   readonly #rules: RecordRules
   readonly #choices: ImportChoices
-  /** True if a flag changes rows that the model would take as they are. */
+  /**
+   * True if a flag, such as `--rename` or `--skip`, changes rows that the model would take as they
+   * are. At the start, `columns.unmet` has all columns that such flags name.
+   */
   readonly #isReshaping: boolean
 
   constructor(rules: RecordRules, choices: ImportChoices) {
@@ -74,7 +77,8 @@ export class RowReader {
 
   /**
    * Converts a record only if the model refuses it as it is, or if a flag reshapes it. So an export
-   * comes back exactly.
+   * comes back exactly. That includes a record that `hasIssues`, whose entry broke its schema
+   * already when it was exported.
    */
   #convertedIfNeeded(record: Extract<ImportedRecord, { readonly entry: unknown }>): ImportedRecord {
     const { key, entry: input } = record
@@ -106,6 +110,7 @@ export class RowReader {
     const key = keyOf(list, idText, id)
     const field = this.#rules.fieldOf(list ?? '')
     const expiresAt = timeOf(takeCell(ownColumns.expiresAt))
+    // An export may also list the values that have lost a conflict, which are the *losers*.
     const losers = losersIn(takeCell(ownColumns.conflicts))
     const hasIssues = takeCell(ownColumns.issues) !== undefined
     if (field.type === undefined && this.#rules.formatOf(key) === undefined) throw unknownList(key)

@@ -48,7 +48,7 @@ export interface RunningFilesDependencies extends Pick<
   readonly unsentFlag: UnsentFlag
   /** Resolves when each mailbox has synced or failed, or after a time limit. */
   readonly untilSettled: () => Promise<unknown>
-  /** Finds what the option `people` still needs a relay for. */
+  /** Lists what the option `people` would lose if this relay were switched off. */
   readonly missingOfPeople: (relay: string) => Promise<readonly MissingPart[]>
 }
 
@@ -280,6 +280,11 @@ export class RunningFiles {
       .catch((error: unknown) => this.#warn('unsent files are not counted', error))
   }
 
+  /**
+   * Tells whether the group would lose anything if `relay` were switched off. It first has the
+   * files that are missing elsewhere copied from that relay's earlier albums, and waits for the
+   * uploads. Then it lists the entries, files and people's data that still depend on the relay.
+   */
   async #checkSwitchOff(relay: string): Promise<SwitchOffCheck> {
     const { peer, untilSettled, missingOfPeople } = this.#dependencies
     const { signal } = this.#closed

@@ -1,6 +1,10 @@
 /**
  * The Durable Object of one *topic*, the name under which the peers of a cluster meet at a relay.
- * It introduces them to each other, and forwards their traffic. It stores nothing.
+ * Its `Router` introduces the peers to each other, and forwards their traffic.
+ *
+ * The object has nothing in storage. While it is idle it *hibernates*: its sockets stay open, but
+ * it loses its memory. So each socket carries a *snapshot* of its peer's state and of the topic. At
+ * the next event, `wake` passes those snapshots to `restore`, which rebuilds the router.
  */
 import { ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
 import { Router, type PeerHandler, type PeerSnapshot } from '../peers/router.ts'

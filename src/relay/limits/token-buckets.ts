@@ -5,7 +5,10 @@
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
-/** A bucket outlives the connections of its address, or reconnecting would refill it. */
+/**
+ * How many keys' buckets are remembered. A key is usually an IP address. Its bucket is kept after
+ * its connections have closed, or a client could get a full bucket just by reconnecting.
+ */
 const rememberedKeysMax = 65_536
 
 interface Bucket {

@@ -14,10 +14,14 @@ import { listingDigest, nextSegmentNumber, segmentNumberOf } from '../../relay-f
 import { refusal } from './refusal.ts'
 
 /**
- * Checks the append of the segment `name` to a mailbox whose listing is `names`. Returns `'next'`
- * if the segment must be stored, with the names that it does not replace. Any other result is the
- * final answer to an append that changes nothing. Throws a refusal if the header contradicts the
- * listing.
+ * Checks the append of the segment `name` to a mailbox whose listing is `names`.
+ *
+ * An append may also delete older segments, as a compaction does. Its header then lists their
+ * numbers in `replaces`, and `keptDigest` is the digest of the listing without them.
+ *
+ * Returns `'next'` if the caller must store the segment, and `kept` then has the older segments
+ * that stay. After `'stored'` or `'conflict'`, the caller changes nothing. Throws a refusal if the
+ * header contradicts the listing.
  */
 export function checkAppend(
   names: readonly string[],

@@ -1,7 +1,14 @@
 /**
- * Fences off all but the newest relay process on a bucket. A process creates `claims/EPOCH` with a
- * higher epoch than all before it, and only then lists the mailboxes. It confirms its claim between
- * a write and the acknowledgement. So whatever it has acknowledged is in its successor's listing.
+ * Makes sure that only the newest relay process on a bucket acknowledges writes. The *bucket* is
+ * the folder or the S3 bucket with the mailboxes. Two processes meet on it when a deployment starts
+ * the new relay before it stops the old one. Each lists the bucket once, and keeps the result in
+ * memory. So the old process could acknowledge Ada's append after the new one has listed the
+ * bucket, and the new one would never serve that append.
+ *
+ * To prevent that, a process first creates its *claim*, the object `claims/EPOCH` with a higher
+ * epoch than all before it, and only then lists the mailboxes. After each write, and before the
+ * acknowledgement, it confirms that its claim is still the newest. If so, no successor has begun to
+ * list yet, and any successor will find the write.
  *
  * Unlike a lease, this needs no clock, and a restart after a crash does not wait.
  *
@@ -11,11 +18,6 @@
  * | `unwritten`  | the bucket was too full for its claim     | only reads                  |
  * | `lost`       | the bucket was emptied, or has space now  | claims and lists it anew    |
  * | `superseded` | another process has a newer claim         | refuses every call for good |
- *
- * The *bucket* is the folder or the S3 bucket with the mailboxes. Two processes meet on it when a
- * deployment starts the new relay before it stops the old one. Each keeps the mailboxes' listings
- * in memory. Without the claim, the old process could acknowledge Ada's append after the new one
- * has listed the bucket, and the new one would never serve it.
  */
 import { equalBytes, wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -29,6 +31,7 @@ const attemptsMax = 8
 /** A claim is named by its *epoch*, which numbers the processes that have claimed the bucket. */
 const pathOf = (epoch: number): string => prefix + wordAsHex(epoch)
 
+/** Reads the epoch from the name of a claim, or from a stamp (see `nextStamp`). */
 export const epochOf = (stamp: string): number => Number.parseInt(stamp.slice(0, 8), 16)
 
 type ClaimState = 'held' | 'unwritten' | 'lost' | 'superseded'

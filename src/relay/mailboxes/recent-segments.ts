@@ -31,8 +31,9 @@ export class RecentSegments {
   }
 
   add(id: string, name: string, header: SegmentHeader, segment: Uint8Array): void {
-    // An append that erases the mailbox replaces all segments, and has `usesReserve`, which lets it
-    // exceed the quota. No earlier segment may be read after it.
+    // A member erases a mailbox by an append that keeps no earlier segment, and that has the flag
+    // `usesReserve`, which lets it exceed the quota. No earlier segment may be read after an erase,
+    // so any append of that form drops the mailbox's cached segments.
     const mayBeErase = header.usesReserve && header.keptDigest === listingDigest([])
     if (mayBeErase) for (const key of this.#cached.keys()) if (key.startsWith(id)) this.#delete(key)
     if (segment.length > cacheLimits.segmentBytes || this.#cached.has(id + name)) return

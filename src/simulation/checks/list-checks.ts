@@ -10,8 +10,9 @@ import { agreedRecord } from './convergence.ts'
 const limit = 2
 
 /**
- * One problem for each peer whose view of the items `keys` of `list` differs. Uses the callers'
- * timeout, to allow for slow links.
+ * Has each running peer read `list` forwards and backwards, and returns a sentence for each read
+ * that differs from what the owners hold for the items `keys`. `timeoutMs` is the timeout that the
+ * run's clients use, which allows for slow links.
  */
 export async function listProblems(
   cluster: Cluster,

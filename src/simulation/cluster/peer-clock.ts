@@ -67,8 +67,9 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
   }
 
   /**
-   * True time until this clock shows `deadlineMs`, rounded up: a timer that fires too early would
-   * fire again at once.
+   * Returns the true time until this clock shows `deadlineMs`. A microsecond is added against
+   * rounding errors. A timer that fired just before its deadline would be set again, and would fire
+   * again at once.
    */
   trueMsUntil(deadlineMs: number): number {
     if (this.#isTrue()) return deadlineMs - this.#time.nowMs

@@ -61,8 +61,10 @@ export interface PeerProfile {
 
 export interface PeerObserver {
   sent(from: PeerId, to: PeerId, message: Message, lane: 'request' | 'bulk'): void
+  /** Called when a message has been encoded for the network, with its size. */
   framed(from: PeerId, message: Message, bytes: number): void
   reported(peer: PeerId, event: ProtocolEvent): void
+  /** Called with a short text about the peer, such as "crashes" or "stops". */
   noted(peer: PeerId, what: string): void
   /** Called when something inside the peer threw, or broke an invariant of its own. */
   threw(peer: PeerId, error: unknown): void

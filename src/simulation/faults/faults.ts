@@ -157,8 +157,8 @@ export class Faults<Kind extends string = FaultKind> {
       startAgain(cluster, name)
     }
     cluster.time.after(unheardMs, () => evictDeparted(cluster, this.#peerWithLostRecord()))
-    // A lone peer evicts nobody, because it may be the one cut off. Add a peer so that the vanished
-    // member can be evicted.
+    // A peer that is alone evicts nobody, because it cannot tell whether it is cut off itself. So a
+    // second peer is added, or a member that has gone without a word would never be evicted.
     if (cluster.vanished.size > 0 && cluster.running().length === 1) cluster.add()
   }
 
@@ -185,7 +185,10 @@ export class Faults<Kind extends string = FaultKind> {
     })
   }
 
-  /** Draws the one peer whose disk takes damage. It is often a tab, because only those vanish. */
+  /**
+   * Returns the victim, which is drawn at the first call. The draw favours *tabs*, here the members
+   * that are not durable. The fault `vanish`, in which the victim goes for good, only hits a tab.
+   */
   #victimOf(random: Prng): SimulatedPeer | undefined {
     const stores = this.#cluster
       .running()

@@ -247,6 +247,7 @@ function drawGeneralProfile(random: Prng, input: RunInput): RunProfile {
     ? calmNetwork(random.fork('network'))
     : withOnly(drawNetwork(random.fork('network')), input.only)
   const profiles = random.fork('profiles')
+  // In a *mixed* run, peers differ in their weights, and some may not be durable.
   const isMixed = profiles.below(2) === 0 || forgetting === 'outliving'
   const peerDraw = { isMixed, hasSkew: profiles.below(2) === 0, takesDamage }
   return {
@@ -265,6 +266,9 @@ function drawGeneralProfile(random: Prng, input: RunInput): RunProfile {
     ),
     set: {
       ...drawSet(random.fork('set'), workload, partBytesMax),
+      // In `leave-deserted`, a cut-off peer evicts all others, and may become an owner without
+      // having an element of the set. A watch takes that owner's word that the element is gone once
+      // the element is this old, so the check must allow that.
       takenBackAfterMs: kinds.includes('leave-deserted') ? tombstoneGraceMs / 2 : Infinity
     },
     kinds,

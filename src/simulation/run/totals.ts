@@ -10,6 +10,7 @@ export interface SimulationTotals {
   readonly events: number
   readonly messages: number
   readonly virtualMs: number
+  /** How many values were shown beside a newer one because their request was coordinated twice. */
   readonly repeatedShown: number
   /** How often each kind of fault happened; kinds that never did are here with 0. */
   readonly faults: Readonly<Record<string, number>>

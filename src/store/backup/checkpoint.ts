@@ -45,5 +45,6 @@ export async function readCheckpoint(storage: Storage): Promise<Checkpoint> {
 }
 
 export function writeCheckpoint(storage: Storage, checkpoint: Checkpoint): Promise<void> {
+  // With `reserveShare: 1`, a storage that is full still takes this row, from its reserve.
   return storage.write([{ type: 'put', key, value: toJson(checkpoint), reserveShare: 1 }])
 }

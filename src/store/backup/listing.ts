@@ -1,7 +1,10 @@
 /**
- * Parses the listing of a bucket into the segments and snapshots of each stream. A *stream* is one
- * server's log in the continuous backup, and a *span* is an object with consecutive segments of it
- * (`format.ts`).
+ * Parses the listing of a backup's bucket into the objects of each *stream*, which is one server's
+ * log in the continuous backup. `format.ts` defines the objects' names.
+ *
+ * A stream has numbered *segments*, each with a batch of commits. A *span* is an object with one or
+ * more consecutive segments. A *snapshot* has all rows of the server. They were read between the
+ * segments `from` and `until`, and are stored in separate objects, as *blocks*.
  */
 import type { BucketObject } from '../support/bucket.ts'
 import type { Snapshot, Span } from './format.ts'
@@ -13,6 +16,7 @@ export interface ListedStream {
   readonly spans: (Span & BucketObject)[]
   /** The snapshots, oldest first. */
   readonly snapshots: (Snapshot & BucketObject)[]
+  /** The objects with blocks. `from` is that of the snapshot to which they belong. */
   readonly blocks: ({ readonly from: number } & BucketObject)[]
 }
 
@@ -20,7 +24,8 @@ export interface ListedStream {
 export function streamsIn(objects: readonly BucketObject[]): readonly ListedStream[] {
   const streams = new Map<number, ListedStream>()
   for (const object of objects) {
-    // See `names` in `format.ts`.
+    // In a name, "pieces" stands for a span and "base" for a snapshot. A span's two numbers are its
+    // first and its last segment.
     const found = /^streams\/(\d+)\/(pieces|blocks|base)-([\d-]+)$/.exec(object.name)
     if (found === null) continue
     const [, streamId, kind, numbers] = found
@@ -52,6 +57,7 @@ export const spanWith = (
 ): ListedStream['spans'][number] | undefined =>
   spans.find(({ first, last }) => first <= number && number <= last)
 
+/** True if the stream's readable objects have every segment from `first` to `last`. */
 export function hasSegments(stream: ListedStream, { first, last }: Span): boolean {
   let next = first
   for (const span of stream.spans)

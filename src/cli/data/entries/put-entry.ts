@@ -1,4 +1,9 @@
-/** `dynamesh put` with a model: edits the fields of an entry that the given JSON names. */
+/**
+ * Implements `dynamesh put` for an entry of a collection. The app's *model* declares its
+ * collections and the types of their entries. If the model covers the key, the given value is JSON,
+ * and only the fields that it names are edited. For example, `{"done":true}` leaves a task's title
+ * as it is.
+ */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -49,9 +54,11 @@ export async function putEntry(request: PutRequest, model: Model): Promise<boole
   if (rawOnlyFlag !== undefined)
     throw usageError(`An edit is made to the entry as it is now, so --${rawOnlyFlag} needs --raw.`)
   const fields = jsonIn(value)
-  // In the name of a list, a colon within a team's id must have a backslash before it, which the
-  // JSON of a key doubles. Without that, the entry would go to a list that the app never reads. The
-  // check is best effort, because it reads the teams, which this client may be forbidden to do.
+  // A colon separates the parts of a list's name, so a colon within a team's id needs a backslash:
+  // the team `a:b` has the list `tasks:a\:b`. In the JSON of a key, that backslash is written
+  // twice. If the user forgets it, the entry would go to a list that the app never reads.
+  // `adviceFor` detects that mistake by reading the team. This client may be forbidden to do so,
+  // and then the check is skipped.
   const advice = await adviceFor(access, list).catch(() => undefined)
   if (advice !== undefined) throw usageError(`${advice} A key has two. Nothing was written.`)
   const format = new EntryFormat(options, await access.status(), name)

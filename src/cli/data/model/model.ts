@@ -13,7 +13,10 @@ import type { Declaration } from './declarations.ts'
 import { listOfParts, partsOfList } from './list-name.ts'
 
 export class Model {
-  /** Both are `undefined` unless the module exports a model, or the rules of `defineTeams`. */
+  /**
+   * The names of the collections that each team has, and of those that each user has for herself.
+   * Both are `undefined` unless the module exports a model, or the rules of `defineTeams`.
+   */
   readonly teamCollections: readonly string[] | undefined
   readonly privateCollections: readonly string[] | undefined
   readonly #definition: CheckedRules['model']

@@ -1,7 +1,10 @@
 /**
- * What a demo keeps between runs: the names, ports and identities of its peers, in one file of its
- * folder. Ports stay the same so that a page which was open, and the peers themselves, find each
- * other again.
+ * Stores what `dynamesh demo`, which runs several servers on one machine, needs again at its next
+ * start. The *layout* is one file in the demo's folder with each server's name, ports and peer id.
+ * A second file has the cluster's secret.
+ *
+ * A server keeps its ports from one start to the next, so that the other servers, and a page that
+ * has stayed open, find it again.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,6 +1,7 @@
 /**
- * The demo's relay, on the port of its page. A phone reaches the servers through it, so they stay
- * on loopback, and the phone has only one certificate to accept.
+ * Starts the relay of `dynamesh demo`, on the same port that serves the demo's page. A phone in the
+ * local network reaches the demo's servers through this relay. So those servers can listen on
+ * loopback only, and the phone has to accept just one certificate, which is that of the page.
  */
 import { join } from 'node:path'
 import type { Relay, RelayOptions } from '../../../entry/relay.ts'

@@ -1,8 +1,9 @@
 /**
- * Executes the compensating writes that `dynamesh undo` has planned (`plan.ts`). Files go first,
- * and so do the *logs* of shared Yjs documents, which are the lists of their edits, so that no
- * entry has a dangling reference. The members of a deleted team come last, so that they find all
- * its data.
+ * Executes the compensating writes that `dynamesh undo` has planned (`plan.ts`), in this order:
+ *
+ * 1. The files, and the *logs* of shared Yjs documents, which are the lists of their edits.
+ * 2. The entries. What they refer to is back by then, so none has a dangling reference.
+ * 3. The members of a deleted team. They come last, so that they find all of the team's data.
  */
 import type { Durable, KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'

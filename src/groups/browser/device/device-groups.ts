@@ -230,6 +230,8 @@ export class DeviceGroups implements InnerGroups {
     const old = recordWithId(await this.#records.read(), id)
     const { isWaiting } = await storedProgress(this.#records, old)
     return this.#move(old, replaceInvite(old.invite), moved =>
+      // A *founder* has nothing to download under the new link. This device is one, unless it was
+      // still waiting for the group's data.
       this.#withOwner({ ...moved, isFounder: !isWaiting })
     )
   }

@@ -67,6 +67,7 @@ export async function storedProgress(
     return {
       // The row `awaited` is there while the first download has yet to bring all of the group.
       isWaiting: awaited !== undefined || !hasHadFullSync,
+      // An edit counts as sent once either the members or the mailbox have it.
       hasUnsentEdits: isInOutbox || (dirty.members && dirty.mailbox),
       isInMailbox: !isInOutbox && !dirty.mailbox
     }

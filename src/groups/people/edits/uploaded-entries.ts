@@ -4,17 +4,21 @@
  * stored about that mailbox: a checkpoint with the segments' names, and a manifest of each
  * segment's entries (`store/mailbox/member/known-mailbox.ts`).
  *
- * An acknowledged upload is not enough. To remove Cy, Ada downloads the mailbox, and then announces
- * a new link. If Cy uploads between those two steps, the relay acknowledges an edit that the group
- * never gets. So a segment is *settled* only if the link was still the newest some minutes after
- * the segment was written.
+ * An acknowledged upload does not prove that the group has an entry. To remove Cy, Ada downloads
+ * the mailbox, and then announces a new invite link, which has a new mailbox. If Cy uploads between
+ * those two steps, the relay acknowledges an edit that the group never gets. So a segment counts as
+ * safe, or *settled*, only if Cy's link was still the newest some minutes after the segment was
+ * written. Ada's download is then taken to have come after that segment.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { checkpointRow, settledSuffix } from '../../../store/mailbox/member/checkpoint.ts'
 import { decodeManifest } from '../../../store/mailbox/member/manifest.ts'
 
 export interface UploadedEntries {
-  /** False if the device knows no mailbox's contents, as once it has seen the mailbox erased. */
+  /**
+   * False if the device knows the contents of no mailbox. That is the case, for example, once the
+   * device has noticed that the mailbox was erased.
+   */
   readonly isKnown: boolean
   /**
    * Has each entry that a mailbox had, by the hash of its key followed by the hash of its record.

@@ -6,8 +6,10 @@
  * small compare-and-swap document at each relay (`../formats/register.ts`). Its keys derive from
  * the read key of the group's invite link, so everybody who has that link can write it.
  *
- * So can the thief, who may erase Ada's request. Therefore her device posts it again at each start,
- * and the device of Ben, the owner, stores each request that it has once read.
+ * The thief has that link too, and may erase Ada's request. Therefore her device posts the request
+ * again at each start, and the device of Ben, the owner, stores each request that it has once read.
+ *
+ * A request names Ada's new key (`newId`) and her old keys (`oldIds`), and all of them sign it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -76,7 +78,8 @@ export async function collectRequests(host: PeopleHost, group: KnownGroup): Prom
     await pause(host.environment, 0)
     if (isSignedByAll(request)) verified.push(request)
   }
-  // `knownRequests` leaves out the stored requests that have lapsed.
+  // `knownRequests` leaves out the stored requests that no longer count, such as that of a person
+  // who has been removed since. If there are any, the stored list is written again without them.
   const hasAnyLapsed = !hasSameJsonText(known, membershipOf(group).lockoutRequests?.requests ?? [])
   if (verified.length === 0 && !hasAnyLapsed) return
   await updateGroup(host, group, latest => {

@@ -37,11 +37,14 @@ const rotateAfterStepDown: Duty = async ({ group, change }) => {
 }
 
 /**
- * Adds to the roster the guests who have used their invitations. That mostly works under the
- * current link. If a guest becomes an owner, or gets a higher role than she has, `syncInvitations`
- * resolves to true, and the link must change. Every change of the link lists all waiting guests, so
- * the *plan*, the list of the people who stay, is passed on as it is. If the link has changed
- * meanwhile, there is nothing left to do.
+ * Adds to the roster the guests who have used their invitations. With `which` as `'open'`, the
+ * invitations that have ended are skipped.
+ *
+ * Usually `syncInvitations` can add a guest under the current link. But if a guest is to become an
+ * owner, or to get a higher role than she has, the link must be replaced, and `syncInvitations`
+ * resolves to true. `change` replaces the link. Its callback gets a *plan*, the list of the people
+ * who stay, and returns the plan unchanged, because every new link adds all waiting guests anyway.
+ * For the same reason, nothing is left to do if the link has been replaced meanwhile.
  */
 export async function admitGuests(
   { host, group, change }: OwnerVisit,

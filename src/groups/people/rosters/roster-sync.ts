@@ -183,8 +183,10 @@ async function repairAsOwner(
 }
 
 /**
- * Ben has claimed his invitation just as the link changed, so the next roster has no link for him.
- * This looks for a later roster in which an owner has listed him.
+ * Handles a guest whose link state `isAwaited`. Say that Ben has accepted his personal invitation
+ * just as the owner replaced the link. The new roster has no link for him, so he counts as removed.
+ * But it shows his invitation as open, and an owner's next visit will list him. This function looks
+ * for that later roster, and follows it.
  */
 async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
   const newest = await newestRoster(host, group)
@@ -235,7 +237,8 @@ export async function commit(
   signer: string,
   { roster, newKey }: Draft
 ): Promise<boolean> {
-  // The intent to erase the old mailbox is stored first, so that a crash after the commit keeps it.
+  // Once the link is replaced, the old link's mailbox must be erased. That task is stored in
+  // `erasing` before the commit, so that a crash right after the commit does not lose it.
   await updateGroup(host, group, latest => {
     const others = membershipOf(latest).erasing.filter(
       ({ cluster }) => cluster !== group.invite.cluster
@@ -288,9 +291,11 @@ export async function repair(reading: RosterReading, roster: Roster): Promise<Ro
 
 /**
  * Moves the group's record to the roster's link, or marks this person as removed if the roster has
- * no link for her. If the next roster will be in another register, as after a handover, the record
- * remembers the present register as a `Forward`. Members who have been away still look there, so
- * this device helps to keep it alive (`link-cleanup.ts`).
+ * no link for her.
+ *
+ * The next roster may be in another register, because this one names another owner or other relays.
+ * The record then remembers the present register as a `Forward`. Members who have been away still
+ * look there, so this device helps to keep that register alive (`link-cleanup.ts`).
  */
 function follow(
   host: PeopleHost,

@@ -37,6 +37,7 @@ export function segmentsToCompact(segments: readonly SegmentUsage[]): readonly s
   const chosen: string[] = []
   let chosenBytes = 0
   for (const { name, liveBytes } of small) {
+    // Once enough segments are chosen, the merge stops before one that is large compared to them.
     const isNextTier = chosen.length >= smallSegmentsMax / 2 && liveBytes > chosenBytes / 2
     if (isNextTier || chosenBytes + liveBytes > segmentBytesTarget) break
     chosen.push(name)

@@ -36,10 +36,11 @@ const saveEveryMs = 500
 export class Download {
   readonly #exchange: Exchange
   readonly #names: readonly string[]
-  /** What the replica had merged before. */
+  /** The mailbox's entries that the replica had merged before this download. */
   readonly #merged: Contents
   /** The entries that the replica has from elsewhere, by place. */
   readonly #alreadyStored: ReadonlyMap<string, EntryRef>
+  /** The entries of the segments that this download has passed so far. */
   readonly #contents = new Contents()
   readonly #reader: SegmentReader<Entry>
   /** The new deletes of each segment, which wait until all values are merged. */
@@ -67,7 +68,10 @@ export class Download {
     this.#reader = new SegmentReader(source, names, decodeEntry)
   }
 
-  /** Advances the checkpoint. A download that is cut short keeps the segments that it has merged. */
+  /**
+   * Merges all segments, and then advances the *checkpoint*, the stored note of the listing that
+   * the replica has merged. A download that is cut short keeps the segments that it has merged.
+   */
   async run(): Promise<void> {
     const { known, partial, run } = this.#exchange
     await partial.keepOnly(this.#names)

@@ -39,10 +39,12 @@ export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
 }
 
 /**
- * The key of the span mark that must be stored beside a list's cursor. Its span is empty. A cursor
- * without this mark is ignored. Release 0.1.0 knows span marks but no cursors, so when it evicts an
- * item, it deletes the list's marks and leaves the cursor. A feed that resumed from that cursor
- * would never send the evicted item again.
+ * Returns the key of a special span mark, with an empty span, that must be stored beside a list's
+ * cursor. A cursor without this mark is ignored.
+ *
+ * That protects a cache which release 0.1.0 has opened in between. That release knows span marks
+ * but no cursors. When it evicts an item, it deletes all marks of the list, including this one, and
+ * leaves the cursor. A feed that resumed from that cursor would never send the evicted item again.
  */
 export function cursorMarkKey(list: Uint8Array): Uint8Array {
   return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })
@@ -61,7 +63,7 @@ export function markedList(key: Uint8Array): Uint8Array | undefined {
     : undefined
 }
 
-/** {@link markedList} for names. */
+/** Like {@link markedList}, but the key and the list are given as strings (`toMapKey`). */
 export function markedListName(name: string): string | undefined {
   const list = listNameOf(name)
   return list?.startsWith(SPAN_MARKS_NAME) === true ? list.slice(SPAN_MARKS_NAME.length) : undefined

@@ -33,7 +33,7 @@ const noBatch: BatchEntries = { puts: new Set(), deletes: new Set() }
 /** The entries at one stage, in the order in which they reached it. */
 class StageEntries {
   readonly entries = new InFlightMap<number, OutboxEntry>()
-  /** Bytes of their keys and values, and of the records that were read back for them. */
+  /** Bytes of their keys and values, and of their `readBack` records (see `setReadBack`). */
   bytes = 0
 
   get size(): number {
@@ -215,7 +215,11 @@ export class Entries implements OwnWrites {
     entry.expiresAtMs = expiresAtMs
   }
 
-  /** Shows this record in place of the write of an acknowledged entry. */
+  /**
+   * Stores the owners' record that was *read back* for an acknowledged entry. That read follows a
+   * caller's retry of a write which the owners had already. The record is then shown in place of
+   * the write, because only the owners know what the first attempt has superseded.
+   */
   setReadBack(entry: OutboxEntry, record: WholeRecord): void {
     const { receipt } = entry
     const atStage = this.contains(entry) ? this.#atStageOf(entry) : undefined

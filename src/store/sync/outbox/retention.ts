@@ -71,6 +71,9 @@ export function mayHaveBeenReaped(
  * True for a retained write that a client keeps even when it is too old to show. The server may be
  * restored from a backup that is a day old. It then tells its clients the age of that backup, and
  * they resend the writes that it lacks (`restore-check.ts`).
+ *
+ * The exception is an *unread repetition*: the owners knew the write already and stored nothing,
+ * and no read has shown yet what has become of the write.
  */
 export function isRetainedForRestore(
   { protocol }: Dependencies,
@@ -79,7 +82,11 @@ export function isRetainedForRestore(
   return protocol.isClient && receipt?.isRetained === true && !receipt.isUnreadRepetition
 }
 
-/** True if a retained write is so young that the server's continuous backup may still lack it. */
+/**
+ * True if a retained write is so young that the server's continuous backup may still lack it. It is
+ * always false for a *dependent* write, which is one that waits for all earlier work of its device
+ * (`dependent-writes.ts`).
+ */
 export function mayNotBeBackedUp(dependencies: Dependencies, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(dependencies.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
   return ageMs < backupLagMs && isRetainedForRestore(dependencies, entry) && !entry.isDependent

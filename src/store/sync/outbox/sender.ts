@@ -145,7 +145,7 @@ export class Sender {
    */
   readonly #urgent = new Queue()
   readonly #backlog = new Queue()
-  /** Urgent keys whose large writes wait for space in the window. */
+  /** Urgent keys whose large writes wait for space in `#window`. */
   readonly #awaitingWindow = new Queue()
   /** Keys whose entries wait for lower ranks, by their own rank. */
   #awaitingRank = new DeadlineQueue<string>()
@@ -156,6 +156,7 @@ export class Sender {
   #notPipelined = new DeadlineQueue<string>()
   readonly #order: SendOrder
   readonly #pipeline: Pipeline
+  /** The upload window, which limits the bytes in flight to what the link can deliver soon. */
   readonly #window = new UploadWindow()
   /** The keys with a request in flight. */
   readonly #inFlight = new Set<string>()
@@ -281,7 +282,9 @@ export class Sender {
     const { state, rank, name } = entry
     const { entries } = this.#outbox
     if (state.stage !== 'waiting') return false
+    // The entry's batch is still being stored. If that fails, nothing of it must have been sent.
     if (state.awaitsCommit) return true
+    // A *dependent* write waits until all earlier work of this device has reached the server.
     if (entry.isDependent && this.#outbox.dependents.holdsBack(entry)) return true
     if (rank > this.#pipeline.lastRank) {
       this.#awaitingRank.add(rank, name)
@@ -398,6 +401,7 @@ export class Sender {
       if (entry.stage === 'waiting' && !this.#isStopped)
         this.#outbox.failed.postponed(entry, undefined)
     }
+    // This does nothing if `#send` has ended the flight already, with the owners' answer.
     if (flight !== undefined) this.#pipeline.ended(flight, false)
     this.#inFlight.delete(name)
     const isDone = result === 'done'
@@ -609,8 +613,9 @@ export class Sender {
     const outcome = calls.run(subject, (call, failed, timeoutMs) => {
       const w = protocol.writeQuorum(key, asked.w)
       // Once a write is accepted, it may arrive days late. So its put says when it was made, which
-      // 'last-write-wins' needs. It also has the *series*, by which the owners recognise the
-      // offline edits that this write has replaced (`entry.ts`).
+      // 'last-write-wins' needs. Successive offline edits of a key are coalesced into one entry,
+      // and are called a *series*. The put names its series, so that the owners recognise the
+      // earlier edits that this write has replaced (`entry.ts`).
       const madeAtMs = state.isAccepted ? entry.madeAtMs : 0
       const series = state.isAccepted ? entry.seriesToSend : none
       const put = {

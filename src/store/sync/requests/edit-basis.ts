@@ -85,6 +85,8 @@ export class EditBasis {
 
   read(key: Uint8Array, request: CheckedRequestOptions, waitPolicy: WaitPolicy): Promise<Reading> {
     this.#recordShownDrafts()
+    // The local view is no option if the write bypasses the outbox, or if the caller insists on her
+    // read quorum, by `sloppy: false` or by an `r` above 1.
     const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
     return isDirect
       ? this.#reads.read(key, request)
@@ -141,8 +143,12 @@ export class EditBasis {
   }
 
   /**
-   * True if an edit of the key does not wait for the owners, and is made to the local view. One
-   * with a `requestId` asks them whatever its `until` is, because only they can tell a retry.
+   * True if an edit of the key does not wait for the owners, and is made to the local view.
+   *
+   * With `until: 'saved here'`, the caller waits only for this device's disk, so her edit is
+   * hurried from the start. That does not apply if she has passed a `requestId` (`named` lists the
+   * options that she has passed). Her call may then be a retry, and only the owners can tell
+   * whether the first attempt has counted.
    */
   isHurried(key: Uint8Array, { until, named }: CheckedRequestOptions): boolean {
     if (until === 'saved here' && !named.includes('requestId')) return true
@@ -205,8 +211,10 @@ export class EditBasis {
       // See `#recordShownDrafts`.
       const isInOrder = !isBehind || (earlier.length > 0 && unrecordedCalls.length === 0)
       // A call that `overwrites` its key makes the tab's earlier calls for that key needless. A
-      // draft does not, because it keeps the values that its tab has not seen.
+      // draft must not have that effect, because it keeps the values that its tab has not seen. So
+      // the flag is cleared in the draft's record of the call.
       const ownCalls = call === undefined ? [] : [{ ...call, overwrites: false }]
+      // Those drafts have no dots yet, so the new draft supersedes them by their request ids.
       const seen = withUndotted(write.seen, containedRequests)
       draft = this.#storeDraft({ ...write, seen }, isInOrder ? ownCalls : [])
       if (draft === undefined) return
@@ -350,8 +358,8 @@ export class EditBasis {
       if (waitsForConnection) await connectivity.when(isDecided, signal)
     }
     if (signal?.aborted === true) throw aborted(undefined, signal)
-    // An edit that the calling tab has made already is on the screen, so it must reach the disk
-    // whatever the link does.
+    // With the policy `never`, the calling tab shows the edit already. So the edit must reach the
+    // disk at once, however slow the network is.
     const needsNoRead = waitPolicy === 'never' || this.#isFresh(key, request)
     const answer =
       connectivity.isReaching && !needsNoRead ? await this.#askOwners(key, request) : undefined
@@ -406,8 +414,9 @@ export class EditBasis {
   }
 
   /**
-   * A browser that owns the key would meet `r: 1` by itself, with yesterday's replica. So it tries
-   * the peer's usual quorum first.
+   * Reads the key from its owners. A browser may be an owner itself. With `r: 1`, its own replica
+   * would then be the whole quorum, although that replica may be a day old. So an owner first tries
+   * the peer's default quorum, and uses the request's lower `r` only if that read fails.
    */
   #readOwners(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading> {
     const { protocol, options } = this.#run

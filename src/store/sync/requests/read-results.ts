@@ -52,6 +52,8 @@ export function siblingInfo(
     requestId: request,
     dot: formatDot(dot)
   }
+  // The delete that a move leaves at its old key is marked by a special value of `expiresAtMs`.
+  // That value is no real expiry, so callers get `isMove` in its place.
   return isMoveTombstone({ value, expiresAtMs })
     ? { ...info, expiresAt: undefined, isMove: true }
     : info
@@ -67,8 +69,8 @@ export type SealedContext = () => Uint8Array
 const seal = Symbol('seal')
 
 /**
- * One getter for all results. If each had a getter of its own, that would keep it alive until the
- * next full garbage collection.
+ * The property `context`, whose getter all results share. A getter of its own would keep each
+ * result in memory until the next full garbage collection.
  */
 const contextProperty = {
   enumerable: true,

@@ -6,7 +6,7 @@
  *
  * The invariant: within the followed spans, each item in memory has the replica's record, unless a
  * commit of it is queued here. This class repairs nothing. When the invariant is in doubt, as after
- * a failed read or a lost storage, it ends, and the watch goes on with the change feed.
+ * a failed read or a lost storage, this source ends, and the watch goes on with the change feed.
  *
  * A *span* is an interval of the list's keys, and is *followed* once it is loaded and kept current.
  * In this file, a list is *orphaned* during the replica's first download, when it may lack any
@@ -32,6 +32,7 @@ interface Commit {
 
 export class ReplicaSource implements ListSource {
   readonly watched: WatchedList
+  // This source never reads from the owners, so `isFilling` and `isFilledBy` are always false.
   readonly isFilling = false
   readonly downloaded: readonly Span[] = []
   /** True during a first download, and until its last commit is applied. */
@@ -84,6 +85,10 @@ export class ReplicaSource implements ListSource {
     return false
   }
 
+  /**
+   * Called when the *windows*, the results of the list's live queries, have changed. It waits until
+   * they have all that the disk can give them, and then follows the loaded spans.
+   */
   fillWindows(): void {
     const { loaded, failed } = this.#dependencies
     if (this.isLive && !this.isDownloading) return
@@ -157,7 +162,8 @@ export class ReplicaSource implements ListSource {
     for (const commit of this.#queue) {
       const { key, record } = commit
       if (belongsInMemory(toMapKey(key)) || peer.view.overlay.has(key)) {
-        // Large values have rows of their own.
+        // A large value is stored in a row of its own, so the committed record may lack its bytes.
+        // The whole record is then read from the disk.
         const whole = isWhole(record) ? record : await peer.view.stored.replica(key)
         if (whole === undefined || this.#state === 'ended') return this.beginAgain()
         this.#apply(key, whole)

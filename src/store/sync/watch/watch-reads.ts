@@ -1,6 +1,6 @@
 /**
- * The reads that a watch makes by itself. A read that fails gives `undefined` and is made again
- * later: only a missing grant ends a watch.
+ * The reads that a watch makes by itself. A read that fails gives `undefined`, and the watch makes
+ * it again later. Only a read that the client's ticket forbids throws, and so ends the watch.
  *
  * A watch hears of changes from one owner. Say that owner A announces a write, and the watch's read
  * is answered by B and C, which do not have it yet. Nobody would announce the write again, and the
@@ -19,12 +19,12 @@ import type { Reading } from '../requests/reads.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /**
- * A read may take three times as long as the one before, within these bounds: a watch has no
- * timeout option, and a link may be slow.
+ * The bounds of a read's timeout. A watch has no timeout option, and a link may be slow. So each
+ * read is given three times as long as the previous read has taken.
  */
 const readTimeoutMs = { least: 4000, most: 300_000 } as const
 
-/** Says whether these replies will do. */
+/** Says whether a read is good enough, given the ids of the peers that have replied to it. */
 export type IsEnough = (replied: readonly string[]) => boolean
 
 export function including(owner: string | undefined): IsEnough {
@@ -41,7 +41,7 @@ export class WatchReads {
     this.#signal = signal
   }
 
-  /** The values of `known` are not transferred again. */
+  /** Reads one key. The values in `known`, the watch's own record, are not transferred again. */
   key(
     key: Uint8Array,
     known: () => WholeRecord | undefined,
@@ -61,7 +61,11 @@ export class WatchReads {
     )
   }
 
-  /** Gives the answer with the most replies, even if they were not enough. */
+  /**
+   * Repeats a read with a growing quorum `r`, until its replies are enough, `r` exceeds the number
+   * of owners, or a read fails. Gives the answer with the most replies, even if they were not
+   * enough.
+   */
   async #read<Found extends Reading | RangeReading>(
     firstR: number,
     isEnough: IsEnough,

@@ -110,6 +110,7 @@ export class WatchedList {
         return false
       })
       if (signal.aborted) return
+      // The disk remembers which spans are complete. Their loaded parts are complete here too.
       for (const marked of eachWithin(view.cache.spans(this.list), withSpan(this.loaded, read)))
         this.complete = withComplete(this.complete, marked)
     } catch (error) {
@@ -142,8 +143,10 @@ export class WatchedList {
   }
 
   /**
-   * Call when somebody else has written this item. If it is new here, other new items may have been
-   * missed too, so the complete spans are cut back. See `LocalView.recordArrival`.
+   * Call when somebody else has written this item. Say that the device has all messages of a chat
+   * up to 99, and now reads number 199 alone. It may have missed those in between. So if the item
+   * is new here, the complete span around it is cut short before it. That is not needed within the
+   * `current` spans, where a live feed brings every new item.
    */
   recordArrival(name: string, current: readonly Span[]): void {
     const record = this.items.all.get(name)?.record
