@@ -98,7 +98,7 @@ async function put({ url, headers, blob, signal, onProgress }: Upload): ReturnTy
   const response = await fetch(url, {
     method: 'PUT',
     headers: { ...headers, 'content-length': String(blob.size) },
-    // Otherwise `fetch` keeps a copy of the body, to send it again.
+    // If `fetch` may follow a redirect, it keeps a copy of the body, to send it again.
     redirect: 'error',
     signal,
     ...streamed

@@ -108,6 +108,7 @@ class Simulation {
       damaged: () => this.#faults.victim,
       found: problem => this.#found(problem)
     })
+    // A *calm* run has a perfect network, and at most whole peers come and go.
     const isMovingOnly = this.#profile.isCalm && !kinds.includes('crash')
     this.#movedReads = isMovingOnly
       ? new MovedReadChecks(this.#cluster, this.#history, problem => this.#found(problem))
@@ -296,6 +297,8 @@ class Simulation {
       partBytesMax,
       profile: peer
     })
+    // In a third of the runs, peers serve their own puts from memory. The other runs do without
+    // that, because it would hide lost writes from the checks.
     cluster.showsOwnPuts = prng(`own puts ${seed}`).below(3) === 0
     // Drop the messages of the repair mechanisms that this run does without, and some of the orders
     // to garbage-collect a tombstone.

@@ -40,7 +40,8 @@ export class EarlierWork {
 
   /**
    * Returns the kinds of the parts that have unsent work in a durable queue. An action stores these
-   * kinds, because after a reload the parts may open later than the inbox.
+   * kinds, because asking the parts later would not do. After a reload, the app may open its files
+   * only on one screen, and until then nothing else shows that a photo is still unsent.
    */
   kindsWithWork(): readonly string[] {
     const stored = this.#withWork().filter(({ name }) => name !== undefined)
@@ -96,10 +97,12 @@ export class EarlierWork {
  * Returns what a new action must wait for because some of the `earlier` actions create (*found*) a
  * team.
  *
- * Offline, Ada creates a team, adds a report to it, and sends the action "submit". Suppose that she
- * was removed meanwhile from another team that she had created. Her next ticket then lacks the new
- * team too, until its creation is answered (`teams/README.md`). For that moment her report is
- * refused, and "submit" would arrive without it. So "submit" waits for the creation.
+ * Offline, Ada creates the team "trip", adds a report to it, and sends the action "submit". She can
+ * write to a team that no server knows yet, because her ticket has one grant for all teams that she
+ * creates. But say that Ben has meanwhile removed her from "flat", which she created too. That
+ * grant would still let her into "flat", so it is withdrawn (`teams/README.md`). Her report is then
+ * refused until the creation of "trip" has made her a member, and "submit" would arrive without the
+ * report. So "submit" waits for that creation.
  */
 export function foundingsAmong(
   earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]

@@ -7,20 +7,27 @@ import type { Peer } from '../../store/api/peer.ts'
 /** The options of `groupFiles`. */
 export interface GroupFilesOptions {
   /**
-   * Gives the references in a group's entries. It may give `null` and `undefined` for entries that
-   * have no file. The relay deletes a file 30 days after its reference has gone from all entries.
-   * The references in the `conflicts` of the entries that it reads count by themselves.
-   * Read by `entries`, `get`, `range` or `neededFilesOf`, and not from a live value or a copy in
-   * memory. A device cannot search an `encrypted` value or a Yjs document for references, so in a
-   * group with those it goes by which collections this function has read. A read that the page
-   * makes meanwhile counts too, which can leave a file in doubt.
+   * Returns the file references in a group's entries. The list may have `null` and `undefined` for
+   * entries without a file. The relay deletes a file 30 days after its reference has gone from all
+   * entries. You need not list the references in an entry's `conflicts`: those files are kept for
+   * each entry that this function reads.
+   *
+   * Read the entries with `entries`, `get`, `range` or `neededFilesOf`, and not from a live value
+   * or a copy in memory, so that the device sees which collections you have read. That matters for
+   * `encrypted` values and Yjs documents, which the device cannot search for references itself. In
+   * a group with those, it gives a file up only if this function has listed the file before, and no
+   * longer does. Both calls must have read the collections that could hide the reference. Other
+   * reads that the page makes while this function runs are taken for its own, so an unused file may
+   * stay.
    */
   readonly needed: (peer: Peer) => Promise<Iterable<FileReference | null | undefined>>
   /** The largest file that `add` takes and `get` downloads. @default 32 MB */
   readonly fileBytesMax?: number | undefined
   /**
-   * Bounds a group's cached files. On a full device, the cached files of all groups give way to an
-   * edit or a new file. Unsent and kept files stay, and do not count.
+   * The most bytes that a group's cached files take on this device. If the device's disk is full,
+   * cached files of any group are evicted to make room for an edit or a new file. Files that are
+   * not uploaded yet, and those that you have pinned with `keep`, are never evicted, and do not
+   * count towards this limit.
    * @default 256 MiB
    */
   readonly cacheBytesMax?: number | undefined
@@ -76,20 +83,25 @@ export interface GroupFiles extends Pick<
    */
   add(blob: Blob): Promise<FileReference>
   /**
-   * Carries what it can to the group's other relays, and then says whether the group can do without
-   * `relay`. What cannot be checked counts as missing.
+   * Says whether the group would lose anything if you switched `relay` off. It first copies what it
+   * can from there to the group's other relays. Whatever it cannot check counts as missing.
    *
-   * It cannot see viewers, so ask them yourself. Nor can it see other people's keyrings: each
-   * follows at its person's next visit, and until then her saved device link needs the old relay.
-   * If carrying files fails, `groups.sync()` reports that, and tries again.
+   * The check does not cover viewers, so ask them yourself. Nor does it cover other people's
+   * keyrings, which share a person's groups among her devices. Ben's keyring moves to the other
+   * relays at his next visit, and until then his saved device link needs the old relay. If copying
+   * files fails, `groups.sync()` reports that, and tries again.
    *
    * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_OPTIONS` for a relay that is not the group's, as after it has left the option `relays`
    * @example const { isSafe, missing } = await groups.files.of(peer).checkSwitchOff('http://localhost:4310')
    */
   checkSwitchOff(relay: string): Promise<SwitchOffCheck>
   /**
-   * Releases each file that `needed` omits and no plain value refers to, also if this device has never
-   * seen its reference. Call it only on an owner's wish, in the app's newest version.
+   * Lets the relay delete, after 30 days, the unused files that a device otherwise keeps to be
+   * safe. These are all files that `needed` omits, even those whose reference this device has never
+   * seen. A file still stays if the device finds its reference in a value that it can search.
+   *
+   * Call it only on an owner's wish, and in the app's newest version. An older version would give
+   * up the files of an `encrypted` collection that its `needed` does not know.
    *
    * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_NETWORK` unless the device is up to date
    * @example await groups.files.of(peer).freeUnneeded()

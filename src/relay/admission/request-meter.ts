@@ -60,6 +60,7 @@ export class RequestMeter<Reason extends string> {
 
   /** Stops counting the memory of a streamed answer's chunk, once that chunk has been sent. */
   releaseChunk(transfer: Transfer): void {
+    // Leaving frees all that the request holds, and entering again counts only its overhead.
     this.shares.leave(transfer)
     this.#enter(transfer)
   }

@@ -227,10 +227,12 @@ export class Router {
     const vouchers = new Map(topics.map(({ topic, voucher }) => [topic, voucher]))
     const newcomer = { connection, peer, url, offersWebRtc, vouchers }
     // A phone that has changed its network is back before its old connection has timed out, so the
-    // new connection replaces the old one. A peer signs the URL of the relay that it has dialled,
-    // and both connections must have the same one. Otherwise a dishonest relay that Ada also uses
-    // could pass her this relay's challenge, register here with her answer, and throw her out. Her
-    // answer to that relay has that relay's URL.
+    // new connection replaces the old one.
+    //
+    // Both must have signed the same `url`, which is that of the relay that the peer has dialled.
+    // Say that Ada also uses Eve's relay. Eve could pass our challenge on to Ada, register here
+    // with Ada's answer, and so throw Ada out. But that answer has the URL of Eve's relay, so it
+    // replaces nothing.
     const earlier = this.#topics.find(newcomer, peer)
     if (earlier?.url === url) this.#refuse(earlier.connection, 'replaced')
     const limit = this.#topics.exceededBy(newcomer)

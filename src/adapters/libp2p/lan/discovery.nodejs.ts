@@ -100,7 +100,7 @@ export class MdnsDiscovery implements LanDiscovery {
       heard: (peer, addresses) => this.#heard(`${cidr} ${peer}`, peer, addresses),
       failed: error => {
         this.#warn(error.message)
-        // The next query opens a new socket.
+        // The next review opens a new socket.
         this.#close(cidr)
       }
     })

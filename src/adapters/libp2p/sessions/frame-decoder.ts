@@ -12,6 +12,7 @@ import { frameBytesMax } from '../../../dynamo/core/limits.ts'
 
 const lengthBytes = 4
 const smallestBufferBytes = 4 * 1024
+/** A buffer up to this size is used again for the next frame. A larger one is let go. */
 const keptBufferBytes = 64 * 1024
 /**
  * A decoder begins without a buffer. Most streams never have a frame that spans chunks, and a

@@ -206,7 +206,8 @@ async function changeOf(planning: Planning, now: Current): Promise<Change | unde
     return { key, kind: 'delete', before, after: undefined, writes }
   }
   const saved = planning.formats.shown(key, backedUp, format)
-  // A file may come back under another path. `moves` maps the old paths to the new ones.
+  // The path of a deleted file can never be used again, so such a file comes back under a new path
+  // (`lost-files.ts`). `moves` maps the old paths to the new ones.
   const conflicts = allConflicts(format?.read(backedUp).conflicts)
   const moves = await planning.files.movesIn([saved, ...conflicts.map(({ value }) => value)])
   if (moves.size === 0 && areSame(wanted, present)) return undefined

@@ -47,14 +47,19 @@ import type { Reserves, Source } from '../replica/reserves.ts'
 /** Time for the target to store a batch. */
 const storingMs = 2000
 /**
- * The pauses after a delivery that has not succeeded, by its result. The pause after a refusal
- * doubles each time: views differ only for a moment, but a full disk stays full.
+ * The pauses before the next attempt: after a target has not answered (`silent`), after this peer's
+ * own storage has `failed`, and after a message could not be sent (`unsent`).
  */
 const pauseMs = {
   silent: 2000,
   failed: 2000,
   unsent: 200
 } as const
+/**
+ * The pause after a target has refused a whole batch. It starts short, because the two peers may
+ * only disagree for a moment about who owns the keys. It doubles each time, because the cause may
+ * also last, as a full disk does.
+ */
 const refusalBackoff = { firstMs: 50, longestMs: 15_000 } as const
 /** Refusals in a row after which they are reported. That takes about six seconds. */
 const refusalsBeforeReport = 8
@@ -88,13 +93,13 @@ interface OutgoingCopy extends KeyCopy {
 export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   readonly #laterPump = new Timer(this.io, () => this.pump())
   /**
-   * Hints that were delivered and are being dropped. The next batch does not wait for that, unless
-   * they are too many.
+   * Hints whose copies were delivered, and whose rows are still being deleted. The next batch skips
+   * them. It waits for the deletion only if this set has reached `transferHintsMax`.
    */
   readonly #dropping = new Set<Hint>()
   /**
-   * Hints that their target did not take. While it takes nothing they are retried singly, and the
-   * others may pass them.
+   * Hints whose copies the target has refused before. While a target refuses whole batches, each
+   * batch retries at most one of these, so that they do not crowd out the untried hints.
    */
   readonly #refused = new WeakSet<Hint>()
   readonly #delivering = new Set<PeerId>()
@@ -192,7 +197,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     })
   }
 
-  /** Sends one batch of copies. */
+  /**
+   * Sends one batch of copies. `messagesAhead` counts the caller's earlier batches that are still
+   * on their way to the target. Each extends the timeout, since this batch waits behind them.
+   */
   offer(
     target: PeerId,
     entries: readonly KeyCopy[],
@@ -207,8 +215,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   }
 
   /**
-   * Returns true if a copy is sent whole at once. One that fills a message is not, because the
-   * target may have got it late, and a slow link must not carry it twice.
+   * Returns true if a copy is small enough to be sent with its values at once. A copy that exceeds
+   * one message is first offered without them. The target may have it already, because the original
+   * write has arrived late, and a slow link should not carry it twice.
    */
   isSmall(copy: StoredRecord): boolean {
     return valueBytes(copy) <= Math.min(handoffBytesMax, this.dependencies.replica.partBytesMax)
@@ -238,9 +247,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
         // `pump` starts the delivery again when the target is back.
         if (result === 'silent' && !this.dependencies.routing.isReachable(target)) return
         if (result === 'refused') {
-          // The pause grows only once every hint has been offered. A batch with a new hint resets
-          // it. Otherwise a thousand hints that the target refuses would make the pauses ever
-          // longer, and hold back one behind them that the target would accept.
+          // The pause grows only while the batches consist of hints that were refused before. Say
+          // that Ben refuses a thousand copies, and would accept the one behind them. If each of
+          // those batches doubled the pause, that copy would wait for minutes. So a batch with an
+          // untried hint resets the pause.
           if (!isRetry) refusals = 1
           yield* this.#pauseAfterRefusal(target, refusals++)
         } else if (result !== 'ok') yield* this.io.sleep(pauseMs[result])
@@ -306,8 +316,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   }
 
   /**
-   * True while such a hint still has to wait. The transfer here is that of a large message over the
-   * link to the target, and has nothing to do with the transfer of partitions.
+   * True while a hint has to wait because its write may arrive by itself, and the link to the
+   * target is still busy. The transfer here is that of a large message over that link, and has
+   * nothing to do with the transfer of partitions.
    */
   #awaitsTransfer(target: PeerId, hint: Hint): boolean {
     return (
@@ -323,6 +334,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     hints: readonly Hint[]
   ): Task<'ok' | 'refused' | 'failed' | 'silent' | 'unsent'> {
     const loaded = yield* all(hints, hint => this.#load(target, hint))
+    // `defer` moves a hint to the end of its target's queue, so that it does not block the others.
     for (const [index, { key }] of hints.entries())
       if (loaded[index] === 'failed') this.defer(target, key)
     const { entries, bytes } = firstBatchOf(
@@ -401,6 +413,8 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
         return { row }
       if (this.find(target, key) === undefined) return { row }
       const operations = [this.remove(target, key)]
+      // The copy stays if a ring change is moving it, if this peer owns it, or if a hint for
+      // another target still needs it (`holds`).
       const isNeeded = transfer.isMoving(key) || ownsInEitherRing(routing, key) || this.holds(key)
       return {
         row: isNeeded ? row : undefined,

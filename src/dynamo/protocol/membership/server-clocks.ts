@@ -12,10 +12,13 @@
  * A server tells its time when a connection opens. A frozen page may read that message an hour
  * late, and must not conclude that its own clock is an hour ahead. So a message gives only two
  * bounds for the lead, as in NTP. The server has read its clock before the message arrived, and
- * after this peer asked for it (or started, if it did not ask). If the bounds are far apart, the
- * lead moves only as far as is needed to lie between them, and the server is asked again. The
- * server is also asked when this peer's wall clock jumps against its monotonic one, because the
- * clock was set or the device has slept.
+ * after this peer asked for it (or started, if it did not ask).
+ *
+ * Say that Ada's page starts at 9:00, and at 10:00 reads a message that says 9:01. Her lead is then
+ * between -1 and 59 minutes. With bounds so far apart, she keeps her present lead if it lies
+ * between them, and otherwise takes the nearer bound. If the true lead may be well above that, she
+ * asks the server again. She also asks when her wall clock jumps against her monotonic one, because
+ * the clock was set or the device has slept.
  *
  * With full replication and no server, the clocks of the other browsers count for `agreedMs`. They
  * never change the lead, because a friend's date is no more likely to be right than this peer's.
@@ -67,7 +70,10 @@ export class ServerClocks extends Machine<{
   readonly detector: Pick<FailureDetector, 'isConnected'>
 }> {
   readonly #samples = new Map<PeerId, ClockSample>()
-  /** Browsers tell their time only on request. */
+  /**
+   * The browsers that this peer has asked for their time. A browser tells it only on request, so
+   * this set also says which of the `#samples` are from browsers, and not from servers.
+   */
   readonly #askedBrowsers = new Set<PeerId>()
   #leadMs: number | undefined
   #mailboxWallMs = 0
@@ -114,6 +120,8 @@ export class ServerClocks extends Machine<{
       const isTrusted = this.#isBrowser && !this.#isBrowserOfGroup
       return isTrusted || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
+    // Each sample counts with its largest possible lead, which gives the earliest time that its
+    // source may have. So a late message can only delay a delete.
     const leadsMs = this.#timeSources().flatMap(peer => {
       const sample = this.#samples.get(peer)
       return sample !== undefined && this.#isCurrent(sample, wallMs - ms) ? sample.mostMs : []
@@ -164,7 +172,11 @@ export class ServerClocks extends Machine<{
     this.#leadMs ??= storedLeadMs(row)
   }
 
-  /** Tells the time to a peer that has connected, or has asked. */
+  /**
+   * Sends this peer's time. A server does so for each peer that connects or asks, and a group's
+   * browser only for one that asks. `askedMs` is the asker's own wall time, which the answer brings
+   * back to it. It is 0 if the peer has not asked.
+   */
   tell(peer: PeerId, askedMs = 0): void {
     const isServer = this.dependencies.membership.record?.durable === true
     if (isServer || (askedMs > 0 && this.#isBrowserOfGroup))
@@ -211,8 +223,8 @@ export class ServerClocks extends Machine<{
   }
 
   /**
-   * Records a date that a relay and another member have reached. It counts while no time source is
-   * online.
+   * Takes a time from the group's mailbox: the time at which another member wrote to it, or the
+   * relay's time if that is earlier. `agreedMs` uses it while no time source is online.
    */
   toldByMailbox(wallMs: number): void {
     this.#mailboxWallMs = wallMs
@@ -230,6 +242,9 @@ export class ServerClocks extends Machine<{
     this.#askedBrowsers.delete(peer)
   }
 
+  /**
+   * Asks a peer that has told its time before to tell it again. A `wallMs` of 0 means a request.
+   */
   #ask(peer: PeerId): void {
     const sample = this.#samples.get(peer)
     if (sample === undefined || this.nowMs - sample.askedAtMs < toleranceMs) return

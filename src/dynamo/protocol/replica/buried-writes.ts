@@ -70,6 +70,8 @@ export function recordForRetry(
   { request, series }: PutCall,
   graves: readonly StoredRecord[]
 ): StoredRecord | undefined {
+  // A grave knows the put by its request id, or by a later edit of its *series*, which is the
+  // numbered edits of one key on one device (`dynamo/core/versions/series.ts`).
   const grave = graves.find(
     tombstone => (writeOf(tombstone, request) ?? afterSeries(tombstone, series)) !== undefined
   )

@@ -65,7 +65,10 @@ export interface HedgeTimerDependencies {
   readonly health: CoordinatorHealth
 }
 
-/** Watches one attempt of a put, and calls `hedge` once that attempt is late. */
+/**
+ * Watches one attempt of a put, and calls `hedge` once that attempt is late. `hedge` returns `'not
+ * yet'` if it cannot send the put now, as when the budget is empty, and is then tried again.
+ */
 export class HedgeTimer extends Machine<HedgeTimerDependencies> {
   readonly #coordinator: PeerId
   readonly #owners: readonly PeerId[]

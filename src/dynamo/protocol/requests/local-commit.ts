@@ -77,9 +77,9 @@ export class WriteCommit implements LocalCommit {
       minted: (write, record) => {
         const own = listener.minted(write, record)
         if (this.#companionRows === none) return own
-        // `minted` returns the effects that replicate the write, and each companion has its own in
-        // `then`. The companions' go first. So if this peer is lost, an owner that has got the
-        // write has its companions too.
+        // `minted` returns the effects that replicate the write. Those that replicate a companion
+        // are in the field `then` of its rows, and are put first. So if this peer is lost, an owner
+        // that has got the write has its companions too.
         return [...this.#companionRows.flatMap(({ then = none }) => then), ...own]
       },
       // The rows that `hints` returns go into the write's commit, so the companions' rows join them.

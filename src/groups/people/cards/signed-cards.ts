@@ -162,7 +162,8 @@ async function verifiedCard(group: KnownGroup, card: Card, verify: Verify): Prom
   return {
     ...plain,
     // `personOf` takes the id of a person or of a device. If Eve's card could give Ada's id as its
-    // device, Ada's edits would be shown under Eve's name.
+    // device, Ada's edits would be shown under Eve's name. So a device that has the form of a
+    // person's id (`isKey`) is dropped.
     device: isKey(device) ? 'none' : device,
     ...(isSamePerson && { sameAs, signatures }),
     ...(isSigned && signature !== undefined && { signature })

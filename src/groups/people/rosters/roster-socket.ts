@@ -73,6 +73,8 @@ export class RosterSocket {
       this.#nextDialMs = -Infinity
       return last
     }
+    // The relay leaves the names out if they have the digest `known`. With the digest of an empty
+    // listing, an answer without names means an empty mailbox.
     const known = listingDigest([])
     const socket = this.#socket?.isOpen === true ? this.#socket : undefined
     const answer = await socket?.ask({ type: 'list', known }, 0)

@@ -12,9 +12,12 @@
  * 3. They *give way*, usually when the owners have answered. The watch then goes on as any other.
  *
  * `Hydration` does that by rewriting the stream from the running peer to the tab's in-memory copy,
- * the *mirror*. The stream consists of *patches* of changed and removed items. The last patch of a
- * series has a `view`, which is the state of the whole range. The view's `mark` is a barrier
- * number, which rises when the view has caught up with this tab's writes.
+ * the *mirror*. The stream consists of *patches* of changed and removed items. A change may take
+ * several patches, and the last of them has a `view`, which is the state of the whole range.
+ *
+ * A view has a `mark`. To learn when the mirror has caught up with its writes, the tab sends the
+ * peer a number. The view that comes back with that number as its `mark` has all writes that were
+ * answered before. So a new mark means that the tab may have written something.
  *
  * An item's *name* is its id as a string. The *span* is the range of names that the server has
  * read. A `RenderedWrite` is a sibling as a tuple: its dot, request id, time, expiry and bytes.
@@ -145,10 +148,15 @@ class Hydration implements FirstRows {
     return { from: 'kept', next, isWhole, isKnown: true, isEditable: false, mark: 0 }
   }
 
+  /** True if an edit may build on the item as it is shown, before any owner has confirmed it. */
   isEditable(name: string): boolean {
     return !this.#hasGivenWay && this.#isDataType && this.#isInSpan(name)
   }
 
+  /**
+   * Returns a test for the item's siblings that are older than the server's read, or `undefined` if
+   * the rendered rows say nothing about the item.
+   */
   staleIn(name: string): ((sibling: SiblingInfo) => boolean) | undefined {
     return !this.#hasGivenWay && this.#isInSpan(name) ? this.#isStale : undefined
   }
@@ -218,9 +226,13 @@ class Hydration implements FirstRows {
   }
 
   /**
-   * True if the rendered rows are no longer needed. That is so if an owner that does not lag has
-   * answered. It is also so if the rows are from a cached page, and the device has the whole range
-   * and knows that it is offline, which is what `isEditable` means without an answer of the owners.
+   * True if the rendered rows are no longer needed. That is so once an owner has answered, and does
+   * not lag behind them.
+   *
+   * It is also so without such an answer, if the rows are from a cached page (`#isOld`), and the
+   * device is offline with a copy of the whole range. `view.isEditable` stands for "offline" here:
+   * that flag is set if a view is current or the device is offline, and this view is not from the
+   * owners.
    */
   async #givesWayTo(view: RangeState, signal: AbortSignal): Promise<boolean> {
     return view.from === 'owners'
@@ -256,6 +268,9 @@ class Hydration implements FirstRows {
     return (await Promise.all(reads)).includes(true)
   }
 
+  /**
+   * Ends the first phase. With `givesWay` it also ends the second, in which the rows are merged.
+   */
   #markMerged(givesWay: boolean): void {
     mergedRows.add(this.#rendered)
     this.#hasGivenWay = givesWay
@@ -281,8 +296,10 @@ class Hydration implements FirstRows {
     names: readonly string[],
     signal: AbortSignal
   ): Promise<readonly (ReceivedItem | undefined)[]> {
-    // A patch has no deletes, and does not say which writes a value has superseded. So if the
-    // device's item lacks a rendered write, only the full record tells which side is older.
+    // If the device's item lacks a rendered write, the device has either never received that write,
+    // or has since overwritten or deleted it. A patch cannot tell which, because it has neither the
+    // records of deleted items nor the writes that a value has superseded. So the device's full
+    // record is read for those names.
     const differing = names.filter(name => this.#lacksRenderedWrite(name))
     const keys = differing.map(name => this.#keyOf(name))
     const found =
@@ -307,8 +324,9 @@ class Hydration implements FirstRows {
     const onDevice = record ? siblingInfos(record, { ofReplica: () => undefined }) : item?.siblings
     for (const { dot, requestId } of onDevice ?? [])
       if (isProvisional(parseDot(dot))) this.#unsentRequests.add(requestId)
-    // These are the rendered writes that the device has never heard of. One that its record covers
-    // is shown only if the device still has it as a sibling.
+    // `unseen` has the rendered writes that the device has never heard of. Only these are added
+    // below. The device knows each other rendered write, and either still has it as a sibling, or
+    // has superseded it.
     const unseen = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
     // A sibling of the device survives if it is rendered too, if it is not stale, or if it is
     // *later*. It counts as later if the device has seen all rendered writes, and the sibling is
