@@ -1,9 +1,14 @@
 /**
  * Drains a device's durable queue of file uploads, copies and deletes (`file-queue.ts`), oldest
- * first and one at a time, with backoff. A lock lets only one tab send. A *row* is the stored
- * metadata of one file or delete (`device.ts`). The *remote* is the server or relay that takes the
- * files, and a copy's *source* is the file that the remote copies. A copy's row has the source's
- * path in `from`. A row without a `kind` has the file's bytes on this device.
+ * first and one at a time, with backoff. A lock lets only one tab send. The *remote* is the server
+ * or relay that takes the files.
+ *
+ * A *row* is the stored metadata of one piece of work (`device.ts`):
+ * - An upload has no `kind`, which means that the file's bytes are on this device.
+ * - A copy asks the remote to copy a file, the *source*, whose path is in `from`. If the device has
+ *   the bytes too, the row has no `kind`, and can fall back to an upload. Otherwise its `kind` is
+ *   `'copy'`.
+ * - A delete has the `kind` `'delete'`.
  *
  * A *restore* puts a server back to a backup, which loses what was sent since. The *reconciler*
  * (`reconciler.ts`) finds such losses, and marks their rows as unsent again. So an unsent row that
@@ -109,7 +114,9 @@ export class Sender {
   async #sendAll(stopped: AbortSignal): Promise<void> {
     const { rows } = this.#dependencies
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
-    // After every few failures, the search for a file that gets through starts one file later.
+    // The files are sent in order, so one that always fails would hold up the rest. After
+    // `attemptsInARow` failures, the `catch` below therefore goes on from the second file. After as
+    // many again it goes on from the third, and so on, wrapping round at the end.
     const failedRounds = Math.floor(this.#failures / attemptsInARow)
     try {
       await this.#sendEach(waiting, stopped)
@@ -167,7 +174,9 @@ export class Sender {
       return 'refused'
     }
     if (code !== 'ERR_NOT_FOUND' || row.kind !== 'copy') throw error
-    // The next attempt copies an earlier source with the same bytes, if there is one.
+    // The remote lacks the source. If that source was itself a copy, `earlierSources` lists the
+    // files that it came from. They have the same bytes, so the next attempt copies one of them. If
+    // none is left, the row is marked as waiting for another device to upload the source.
     const [from, ...earlierSources] = row.earlierSources ?? []
     if (from !== undefined) await this.#change(row, { from, earlierSources })
     else if (row.isWaiting !== true) await this.#change(row, { isWaiting: true })
@@ -182,9 +191,9 @@ export class Sender {
     const { rows, cache, reconciler, deletions } = this.#dependencies
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.recordDelete(row.path)
-    // Only a delete can be answered with "not stored", which means that the server has no tombstone
-    // for it. This delete was sent before, and is repeated because a restore of the server has lost
-    // its tombstone. The server has made no new one, which means that the user lacks the grant.
+    // From here on, `isStored` is false only for a delete, and means that the server has made no
+    // tombstone for the file. If the delete has a `sentAt`, it had a tombstone once, which a
+    // restore has lost. That the server makes no new one then means that the user lacks the grant.
     if (!state.isStored && row.sentAt !== undefined) {
       const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
       return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
@@ -202,7 +211,8 @@ export class Sender {
     const isUndated = mayHaveArrivedEarlier ? true : undefined
     // `findLost` looks for the files that a restore has lost. It goes back from the newest sent
     // file, and stops at the first that the server has. If this file already counted as sent, the
-    // search would stop at it, and miss older files that are lost. So the search runs first.
+    // search would stop at it, and miss older files that are lost. So the search runs first. It
+    // resolves to the `sentAt` for this file, which is later than that of every file sent so far.
     const sentAt = (await reconciler?.findLost()) ?? Date.now()
     await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
     await cache.trim()

@@ -9,7 +9,11 @@ import { encodeUtf8 } from '../dynamo/core/bytes/codec.ts'
 import { sealedNoticeBytes } from './notice-size.ts'
 import { signRequest, verifyRequest } from './signed-request.ts'
 
-/** A browser's push subscription (RFC 8291), with its VAPID pair (RFC 8292). Keys are in base64url. */
+/**
+ * A browser's push subscription (RFC 8291), with its VAPID pair (RFC 8292). Keys are in base64url.
+ * The VAPID pair is the browser's, and not the relay's, because a subscription accepts only one
+ * such key. The browser gives the pair to each of its relays, so that all of them can push to it.
+ */
 export interface Subscription {
   readonly endpoint: string
   readonly p256dh: string

@@ -120,7 +120,7 @@ function isNewestAndNotDeleted(row: PackedRow, at: number, sorted: readonly Pack
 
 /**
  * Copies the small rows, and gives each key without one the next of the `large` rows. The copies
- * share one buffer. A buffer for each row would make long pauses to collect them.
+ * share one buffer, because a buffer for each row would cause long pauses of the garbage collector.
  */
 function storedRows(
   found: readonly PackedRow[],

@@ -61,8 +61,8 @@ export class UserData {
   }
 
   /**
-   * Throws if the user has teams and the back end lacks the teams' rules. Her memberships would
-   * then stay, and her files in teams would be deleted.
+   * Throws if the user has teams and the back end lacks the teams' rules. An erasure without those
+   * rules would leave her memberships in place, and would delete her files in teams.
    */
   async mustBeReachable(): Promise<void> {
     const { peer, memberships } = this.#dependencies
@@ -176,8 +176,9 @@ export class UserData {
   }
 
   /**
-   * Splits her files into erased and kept ones. A file stays wherever her entries do, as a receipt
-   * must stay with its expense.
+   * Splits her files into erased and kept ones. Unless her own entries are erased too, a file stays
+   * if it is in a public collection, or in a team that has other members. Her entries stay there,
+   * and a receipt must stay with its expense.
    */
   async #files(): Promise<{ readonly erased: readonly string[]; readonly keptFiles: number }> {
     const paths = (await this.#dependencies.files?.filesOf(this.#user)) ?? []

@@ -1,8 +1,9 @@
 /**
- * The mark phase of the garbage collection of a group's files. It runs on a member's device, for
- * `sweeper.ts`. A relay cannot read the entries, so the member sends it a *statement*: the list of
- * files to keep in the group's *album*, which is its file store there. A file that is left out is
- * *released*. The relay *marks* it, and deletes it after a grace period.
+ * Decides which of a group's files are still in use, for their garbage collection. It runs on a
+ * member's device, for `sweeper.ts`. A relay cannot read the entries, so the member sends it a
+ * *statement*: the list of files to keep in the group's *album*, which is its file store there. A
+ * file that is left out is *released*. The relay *marks* that file for deletion, and deletes it
+ * after a grace period.
  *
  * The app's function `needed` names the files that its entries refer to, but that is not enough.
  * Ada's app is a version behind, and does not know the collection in which Ben has just stored a
@@ -66,11 +67,14 @@ export interface KeptFiles {
 const recordedMsMax = 7 * 86_400_000
 
 /**
- * Returns the files to keep of these albums.
- * - `'sweep'` skips the search if each album has exactly the files that `needed` names, and those
- *   that a recent search has found in the records of a history. It then releases no file.
+ * Returns the files that these albums must keep. `mode` is one of:
+ * - `'sweep'` skips the search of all stored values if there is nothing to release. That is so if
+ *   the albums keep only the files that `needed` names, and those that a recent search has found in
+ *   history records.
  * - `'always search'` never skips the search.
- * - With `'trust needed'`, the app vouches that `needed` covers the values that cannot be searched.
+ * - `'trust needed'` searches too, and then releases each file that neither `needed` nor the search
+ *   has named, without `releaseTest`. The app vouches that `needed` covers the values that cannot
+ *   be searched.
  */
 export async function keptFiles(
   dependencies: KeptFilesDependencies,
@@ -134,8 +138,9 @@ function releaseTest(
   // An opaque value may hide a reference, so a file can go only if `needed` once named it, and no
   // longer does. Even that can mislead. Ada's new app version has named a photo from an encrypted
   // list, and she then opens an older version, whose `needed` does not read that list. The photo is
-  // no longer named, although its entry exists. So a name counts only if `needed` has again read
-  // each opaque source that it read back then.
+  // no longer named, although its entry exists. So the memory also has the sources that `needed`
+  // had read when it named a file. The file may go only if this call of `needed` has read all the
+  // opaque ones among them again.
   const isUnread = (source: string): boolean =>
     opaqueSources.has(source) && !sourcesOfNeeded.has(source)
   const onceNamed = new Set(filesOf(memory.named.filter(({ sources }) => !sources.some(isUnread))))
@@ -172,7 +177,10 @@ interface AppAnswer {
   readonly needed: ReadonlySet<string>
   /** The lists and keys that `needed` has read. */
   readonly sources: ReadonlySet<string>
-  /** The values that have lost a conflict, in the entries that it has read. */
+  /**
+   * The values that have lost a conflict, in the entries that `needed` has read. The app has
+   * decrypted them, so they can be searched for references even if the stored values cannot.
+   */
   readonly losers: readonly unknown[]
   /** False if `needed` failed, or met a value that it could not read. */
   readonly isComplete: boolean
@@ -212,10 +220,12 @@ const namesIn = ({ listed, unreleased }: AlbumContent): string[] => [...listed, 
 /**
  * Reads which files an album has, and which of them are still unreleased.
  *
- * The relay lists a file that the last statement has left out in two cases: Ben has released it,
- * and it is marked for deletion, or Ada has uploaded it since. A new statement must keep her file,
- * and should not revive his. The album's digest covers only unmarked files, so it shows whether all
- * such files are marked. If not, they all count as unreleased.
+ * An album may have files that the last statement does not name. Either Ben has released such a
+ * file, and it is marked for deletion, or Ada has uploaded it since. A new statement must keep
+ * Ada's file, and should not revive Ben's. But the relay's listing does not say which files are
+ * marked. The only clue is the album's digest, which is a hash of the unmarked files' names. If the
+ * digest proves that all the extra files are marked, they stay released. If not, they all count as
+ * unreleased, which is the safe choice.
  */
 async function contentOf(
   { relay, album, state }: SeenAlbum,

@@ -13,7 +13,10 @@ interface User {
   readonly phoneNumber?: string | null
 }
 
-/** Longer than a login takes, with a margin for clock skew. */
+/**
+ * `afterLogin` checks a password again if it has changed within this time. That is longer than a
+ * login takes, with a margin for clock skew.
+ */
 const recentChangeMs = 600_000
 /**
  * The user whose password a request resets, by the request's context. She is looked up before the
@@ -136,11 +139,12 @@ const pathIs =
     paths.includes(path)
 
 /**
- * A plugin for Better Auth. A reset of a password, by a link, a code or an admin, then ends the
- * user's other links and codes and all her logins, also one that is under way. A reset by mail
- * confirms the address. Ending the other logins ends them all, however many. A user who has a
- * password must give it to delete her account. A sign-out fails while its session cannot be read. A
- * reset leaves passkeys and linked providers as they are.
+ * A plugin for Better Auth that helps a user to take her account back. A password reset, by a link,
+ * a code or an admin, ends her other links and codes and all her logins, also one that is under
+ * way. It leaves passkeys and linked providers as they are. A reset by mail confirms her address.
+ * Better Auth's `revokeOtherSessions` ends all other logins, and not only the first hundred. A user
+ * who has a password must give it to delete her account. A sign-out fails while its session cannot
+ * be read.
  *
  * @example const plugins = [strictPasswords()]
  */

@@ -250,6 +250,8 @@ export class DocSync implements SyncedDoc {
 
   #saveEnded(error: unknown): void {
     this.#edits.progressed()
+    // After a failed compaction, the next successful write allows another attempt, so the old error
+    // no longer applies.
     if (error === undefined) this.#dependencies.failures.clear('compacting')
     const isLogFull = hasCode(error, 'ERR_LIST_FULL')
     if (error === undefined || isLogFull) this.#compactor.wrote(isLogFull)

@@ -21,9 +21,9 @@ export interface UseDocOptions extends Pick<DocOptions, 'onError' | 'waitForGrou
 
 export interface OpenDoc {
   /**
-   * `undefined` without a peer or a key, and in the first render with them. It stays the same
-   * object until one of them changes. A stopped peer opens no document, and `forget` takes an open
-   * one away.
+   * The Yjs document. It is `undefined` without a peer or a key, and in the first render that has
+   * both. It stays the same object until the peer, the key or `waitForGroup` changes. A stopped
+   * peer opens no document, and after `peer.forget()` this is `undefined` again.
    */
   readonly doc: Doc | undefined
   /** Who has the document open, with their cursors. It comes and goes with `doc`. */
@@ -46,8 +46,8 @@ export interface OpenDoc {
    */
   readonly sync: SyncState | undefined
   /**
-   * Why the document cannot be saved, or not all of it be read. It passes with its cause, unless
-   * the peer has stopped.
+   * Why the document cannot be saved, or cannot be read completely. The error clears when its cause
+   * has gone. The error of a stopped peer stays.
    */
   readonly error: StoreError | undefined
 }

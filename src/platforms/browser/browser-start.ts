@@ -124,6 +124,8 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
     rows: readOnlyRows(name, logReader),
     loadOutbox: scripts.outbox,
     // A device without a database can show the rows of the group's mailbox before its peer runs.
+    // That is not done for the group's founder, nor for a peer with the private option
+    // `startsFrozen`, which is started only to copy data out of its storage.
     loadFirstVisit:
       checked.mailbox && !checked.founder && !(startsFrozen in options)
         ? scripts.firstVisit
@@ -134,6 +136,8 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
       check,
       setupOf: next => setupOf(next, checkPeerOptions({ defaults: browserDefaults }, next))
     },
+    // If the page's scripts came from the cache, the engine probably will too. The tab then draws
+    // its first rows before it loads the engine.
     hasScriptsAtHand: !performance.getEntriesByType('resource').some(isDownloadedScript),
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLeaving,

@@ -32,7 +32,7 @@ export interface PeerEvents {
   'member:reachable': MemberInfo
   /** Follows each of the `member:` events above. */
   'members:changed': MemberInfo
-  /** A peer was locked out. Clients hear only of members. */
+  /** A peer was locked out. A client gets this event only if that peer is a member. */
   'peer:revoked': { readonly peer: string }
   /**
    * The `ticket` function gave no ticket. It is tried again, and writes stay on this device once
@@ -96,8 +96,8 @@ export interface PeerEvents {
    */
   'peer:misconduct': MisconductReport
   /**
-   * The owners have refused a write whose call had resolved. It has left the view, and `refused()`
-   * lists it under this `id`.
+   * The owners have refused a write whose call had resolved. Reads on this device no longer show
+   * the write, and `refused()` lists it under this `id`.
    */
   'write:refused': {
     readonly id: string

@@ -47,7 +47,9 @@ const TYPES: Readonly<Record<string, string>> = {
   '.txt': 'text/plain; charset=utf-8'
 }
 
-/** What the page reads from `/dynamesh.json`. It waits until there are addresses or relays. */
+/**
+ * What the page reads from `/dynamesh.json`. The page waits until `join` or `relays` has an item.
+ */
 export interface PageConfig {
   readonly cluster: string
   readonly secret: string

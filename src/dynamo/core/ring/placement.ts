@@ -12,6 +12,7 @@ export interface Placeable {
   readonly partitions: number
   /** Owners that each partition gets. */
   readonly owners: number
+  /** How many of a partition's owners should be durable peers. */
   readonly durableOwners: number
   readonly capacities: readonly number[]
   readonly durable: readonly boolean[]

@@ -6,10 +6,11 @@
  *
  * A member whose graves do not reach back to the beginning of the absence cannot name all deletes.
  * It is called *graveless*: it ran a release without graves, or has forgotten old ones. Say that
- * Ada returns, and Ben is graveless. If Ben is known to have once held all of Ada's copies of a
- * partition, he *vouches* for that partition: whatever he lacks now must have been deleted. So Ada
- * *discards* her old copies of the partition (`discard.ts`), and Ben refills it. Copies are
- * discarded in no other case.
+ * Ada returns with a value that the graveless Ben lacks. Either the value was deleted, or Ben has
+ * never received it. Ada can rule out the second only if she recorded, before she left, that Ben
+ * held all her copies of that partition. Ben then *vouches* for the partition (`vouchers.ts`). Ada
+ * *discards* all her old copies of it (`discard.ts`), and Ben sends her those that still exist.
+ * Copies are discarded in no other case.
  *
  * While a peer doubts, it is *closed*: it serves no request for its copies, and counts as joining.
  * Its hints are still delivered. Its callers' writes go to other coordinators, or are kept here
@@ -96,12 +97,14 @@ export class Rejoin extends Machine<RejoinDependencies> {
 
   replied(from: PeerId, { id, timeMs, gravesMs, mayVouch, gaps }: MessageOf<'pong'>): void {
     if (id !== this.#pingId || !otherMembers(this.dependencies.routing).includes(from)) return
-    // The member's graves begin at the cluster time `timeMs - gravesMs`. It counts as *graveless*
-    // if that is too late to cover this peer's absence.
+    // The member's graves begin at the cluster time `timeMs - gravesMs`. `isFarAhead` is true if
+    // deletes that this peer has missed may have been reaped before that time, and so have no
+    // grave.
     const isGraveless = this.dependencies.absence.isFarAhead(timeMs - gravesMs)
-    // `mayVouch` says that the member is up, and does not doubt its own copies. A graveless member
-    // that doubts or lacks copies may be able to refill more partitions in a moment, so it is asked
-    // again.
+    // `mayVouch` says only that the member is up, and does not doubt its own copies. For which
+    // partitions it vouches is decided later, in `#partitionsToDiscard`. A graveless member that
+    // doubts or lacks copies may be able to refill more partitions in a moment. So it does not
+    // count as having answered, and is asked again.
     const canRefillAll = mayVouch && gaps.size === 0
     if (!isGraveless || canRefillAll) this.#answered.add(from)
     if (isGraveless && mayVouch) this.#gapsOfGraveless.set(from, gaps)
@@ -122,8 +125,10 @@ export class Rejoin extends Machine<RejoinDependencies> {
   }
 
   /**
-   * Decides when all members have answered, or the time is over. Joining members are not waited
-   * for.
+   * Ends the asking, and begins to drop what was deleted. That happens once all members have
+   * answered, and this peer has compared its view with a member's. So that the doubt does end,
+   * joining members are not waited for, and a leaving peer does not wait for the comparison. At
+   * `#decideAtMs`, the peer goes on with the answers that it has.
    */
   #decideIfReady(): void {
     const { routing } = this.dependencies

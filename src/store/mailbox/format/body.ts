@@ -48,10 +48,11 @@ export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
 const compressedBytesMax = 512 * 1024
 
 /**
- * Describes the data that the mailbox holds: the id of the data set (`origin`), its number of keys,
- * and, while the mailbox is incomplete, the id of the data set that is still `awaited`. These
- * fields repeat the wire format's `SyncSource`, because a page reads a mailbox before it has loaded
- * the table of all messages.
+ * Describes the data that the mailbox holds, so that a new member can tell whether she has got all
+ * of the group's data. `origin` is an id that replicas share once one has downloaded all of the
+ * other. `awaited` is set while the mailbox is incomplete, and is the origin whose download is
+ * unfinished. `keys` is the number of keys. These fields repeat the wire format's `SyncSource`,
+ * because a page reads a mailbox before it has loaded the table of all messages.
  */
 const sourceFields = { origin: hex(1, 8), keys: uint(2), awaited: optionalHex(3, 8) }
 

@@ -2,15 +2,19 @@
  * Appends the pending entries to a mailbox, compacts it, and makes space in it when it is full.
  *
  * A *mailbox* is the log of a group's data at a relay. It consists of immutable *segments*, which
- * hold *entries*, one for each key. An entry of this device's replica is *dirty* if it may differ
- * from the mailbox's, and *pending* once that is known (`differences.ts`).
+ * hold *entries*, one for each key. When a key changes in this device's replica or in the mailbox,
+ * its entry becomes *dirty*. `differences.ts` later compares the two sides, and queues the entry as
+ * *pending* if they differ. This file uploads only that queue, in which the deletes come last.
  *
- * An app *moves* an item by a put of one key and a delete of another. If the delete reached the
- * mailbox alone, other members would lose the item. So no delete is uploaded before an earlier put.
+ * That order matters, because an app *moves* an item by a put of one key and a delete of another.
+ * If Ada's delete reached the mailbox without her put, Ben would lose the item. So a delete waits
+ * for the puts before it. The one exception is a full mailbox (see `#freeSpace`).
  *
  * A *place* identifies an entry by its ring position. A segment's entry is *live* until a later
- * segment replaces it, and is *garbage* after that. The *reserve* is space that ordinary edits
- * leave free, so that a full mailbox can still be compacted.
+ * segment replaces it, and is *garbage* after that. The relay cannot read the entries, so the
+ * members *compact*: they append a segment's live entries again, and the relay deletes the old
+ * segment. A full mailbox therefore needs some space before it can shrink. That is the *reserve*, a
+ * margin above the quota which an append may use only with `usesReserve`.
  *
  * `known` is what this device has merged of the mailbox so far, `local` is its replica, and
  * `client` makes the requests to the relay.
@@ -33,8 +37,9 @@ export class Upload {
   readonly #appender: Appender
   readonly #preemption: Preemption
   /**
-   * True after an append of this member, which is the only time that it compacts. So a visit
-   * without news need not load the segments' lists of entries (their *manifests*).
+   * True if this member has appended a segment since it last tried to compact. It compacts only
+   * then. So a member that only reads need not load the segments' lists of entries (their
+   * *manifests*) to look for garbage.
    */
   #mayCompact = false
 
@@ -46,9 +51,12 @@ export class Upload {
   }
 
   /**
-   * Uploads the pending entries, a segment at a time. It returns early if other entries have become
-   * dirty meanwhile, so that those go next. But it sends two segments before that, because a user
-   * who types has a new edit after every append.
+   * Uploads the pending entries, a segment at a time. Resolves to the relay's refusal if the
+   * mailbox is full, and no space can be made.
+   *
+   * If the user edits meanwhile, it returns early, so that her new edit is queued and can overtake
+   * the backlog. But it returns only after the second segment. A user who types has a new edit
+   * after every append, and if each call sent only that edit, the backlog would never be sent.
    */
   async sendPending(): Promise<Refusal | undefined> {
     const { known, client } = this.#exchange
@@ -130,9 +138,13 @@ export class Upload {
   }
 
   /**
-   * Makes space in a full mailbox, but only if all pending values will fit once the garbage is
-   * gone. Otherwise the mailbox could end up with the delete of a move, and without space for its
-   * put.
+   * Call when the relay has refused `batch` because the mailbox is full. Returns true if the batch
+   * is stored after all or some garbage is gone, so that the upload can go on.
+   *
+   * Space is freed by uploading replacements and deletes, which turn old entries into garbage. Here
+   * a delete may get ahead of an earlier put. So nothing is done unless all pending values will fit
+   * once the garbage is gone. Otherwise the mailbox could end up with the delete of a move, and
+   * without space for its put.
    */
   async #freeSpace(batch: readonly EntryRef[], refusal: Refusal): Promise<boolean> {
     const { known } = this.#exchange
@@ -143,6 +155,7 @@ export class Upload {
       refusal.freeBytes
     )
     const valueBytes = pending.reduce((sum, { isDelete, bytes }) => sum + (isDelete ? 0 : bytes), 0)
+    // The pending values are assumed to compress as well as the refused segment did.
     const compressedBytes = valueBytes * refusal.compression
     if (compressedBytes > Math.max(freeableBytes, 0)) return false
     // The batch may fit into the reserve. If it does not, one segment is rid of its garbage.
@@ -181,7 +194,9 @@ export class Upload {
     const { known } = this.#exchange
     const contents = await known.contents()
     const read = this.#differences.cached(refs) ?? (await this.#read(refs))
-    // A dirty entry may be the put of a move, whose delete must not go before it.
+    // Dirty entries are not in the queue yet, and one of them may be the put of a move. So while
+    // there are any, each delete that the mailbox does not have yet is held back. `mailboxChanged`
+    // marks the held-back places as dirty, so that they are compared and queued again.
     const isNewDelete = ({ place, hash, record }: Entry): boolean =>
       isDeleted(record) && hash !== contents.live.get(place)?.hash
     const entries = this.#differences.hasDirty ? read.filter(entry => !isNewDelete(entry)) : read

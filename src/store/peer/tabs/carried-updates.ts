@@ -13,15 +13,19 @@
  *    waits for the read. His function has not run, and a closing page gets no more messages, so his
  *    edit would be lost. So the leader sends its cached copy of the key in advance, as an *offer*.
  *    A closing tab runs the function on the offer, and sends the result in the call `hurry`, which
- *    needs no answer. An edit that is on the screen already needs no offer: its call has the value,
- *    and the leader writes that if the tab has gone.
+ *    needs no answer.
  *
- * So there are three kinds of round:
+ * An update may also come with a `shown` edit: the calling tab has already computed the new value,
+ * and has put it on the screen. Such an update needs no offer. Its call carries that value, and the
+ * leader writes it if the tab has gone.
  *
- * - An offer. This tab only keeps it, in case it closes.
- * - A *draft*, which comes while the owners have not answered the read yet. The function runs, but
- *   the leader only stores its write, in case the page ends before the real round.
- * - A *real* round, which follows the read, and whose write is sent.
+ * The leader sends three kinds of round:
+ *
+ * - An offer. This tab keeps it, and runs the function on it only if the tab closes.
+ * - A *draft*, which comes while the owners have not answered the read yet. The function runs at
+ *   once. The leader saves the resulting write on the disk, and sends it to the owners only if the
+ *   page ends before the real round.
+ * - A *real* round, which follows the read. Its write is sent, and takes the place of the draft.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -44,8 +48,9 @@ interface OpenUpdate {
   readonly call: TabCall
   readonly decide: Decide
   /**
-   * True if a closing page may combine this update with the one before it into one write. That is
-   * so if it also waits for the owners, and has no options of its own.
+   * True if a closing page may combine this update with the key's previous update into one write.
+   * For that, this update must wait for the owners (the policy `'always'`), and its caller must
+   * have passed no request options.
    */
   readonly isPlain: boolean
   /** Aborts when its call has ended. */
@@ -105,8 +110,9 @@ export class CarriedUpdates {
     const attempt = (): Decide => {
       let rounds = 0
       return async round => {
-        // An offer is recognised by its `standIn`. That is a made-up sibling, from which
-        // `roundAfter` builds the input of the key's next update.
+        // Only an offer has a `standIn`. That is a template for a sibling. When a closing tab runs
+        // several updates of one key in a row, `roundAfter` puts the result of each into the
+        // template, so that the next function sees that result as the key's current value.
         const isOffer = round.standIn !== undefined
         if (isOffer) {
           // The leader ignores the answer to an offer.
@@ -127,6 +133,9 @@ export class CarriedUpdates {
         ...waitOf(request),
         attempt,
         beforeResending,
+        // If the call fails after an attempt that got no answer, this tells under which id the
+        // update may have been written. A leader that has gone may have written the shown edit
+        // without asking this tab.
         requestId: hasLostLeader =>
           requestId ?? draftId ?? (hasLostLeader ? shown?.requestId : undefined)
       })
@@ -174,8 +183,9 @@ export class CarriedUpdates {
       // write anyway, as the `firstWrite` of the repeated updates, and deduplicates it there.
       const input: InputOf<'hurry'> = [key, write, calls]
       const beforeResending = (): void => void input.splice(1)
-      // The call ends with the update's own call. If the update has been refused, a later leader
-      // must not get its write through a repeated `hurry`.
+      // `hurry` is cancelled when the call of the update `head` ends. Otherwise it could be
+      // repeated at a later leader, and bring that leader the write of an update that has been
+      // refused.
       const { signal } = head.ended
       this.#tab.unawaited(this.#tab.calls.run('hurry', input, { signal, beforeResending }))
       if (write !== undefined) combinedWrite.resolve(write)

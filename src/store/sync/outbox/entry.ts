@@ -1,8 +1,9 @@
 /**
  * An entry of the *outbox*, which is a device's queue of its own writes. An entry is one put or
  * delete with its final value, its causal context (`seen`), and its delivery state
- * (`entry-state.ts`). It is `waiting` until a peer acknowledges it, `held` while only devices have
- * it, and then `delivered`.
+ * (`entry-state.ts`). It is `waiting` until a peer acknowledges it, and is then `delivered`. If the
+ * cluster has a server, and so far only other devices have acknowledged the write, the entry is
+ * `held` in between.
  *
  * A write gets its *dot*, its event in the vector clock, only with the coordinator's
  * acknowledgement, the *receipt*. Until then no vector clock can cover it. So a later write
@@ -106,8 +107,9 @@ export class OutboxEntry implements Write {
   /** The entry is sent when no entry of a lower rank waits (`send-order.ts`). */
   rank = 0
   /**
-   * This is 0 unless the entry belongs to a batch that has both deletes and other writes. It is
-   * then the rank of that batch's deletes, which also serves as the batch's id.
+   * The id of the entry's batch, if one call of `peer.batch` has made both puts and deletes, and
+   * otherwise 0. Such a batch sends its deletes only after all its puts have succeeded. So the
+   * deletes get a later `rank` than the puts, and that rank serves as the id.
    */
   batch = 0
 
@@ -186,9 +188,10 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * True if only this entry can show the write. An acknowledgement usually makes a cached copy of
-   * the key. But if the owners knew the write already (a repetition), their acknowledgement does
-   * not say what the key has now, and no cached copy is made.
+   * True if the device has nothing but this stored entry to show the acknowledged write from.
+   * Usually an acknowledgement puts a copy of the key into the cache. But if the owners knew the
+   * write already (a *repetition*), their answer does not say what the key has now, and nothing is
+   * cached. The entry then stands in for the cached copy until the key has been read.
    */
   get standsInForCachedCopy(): boolean {
     const { receipt } = this
@@ -219,16 +222,19 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * Call when this new entry takes the place of entries that were never sent. It gives the entry
-   * its `series`: markers by which the owners can recognise the replaced edits, should an old copy
-   * of the device's folder ever send one of them. A marker is a series id with a sequence number,
-   * and stands for all edits of that series up to that number.
+   * Call when this new entry takes the place of entries that were never sent. It sets the entry's
+   * `series`.
+   *
+   * Ada is offline, and sets a key to 1, 2 and 3, so only 3 is sent. If a backup of her device's
+   * folder later sends 2, the owners must not store it beside 3. So the edits of a series are
+   * numbered, and the write carries a *marker*: the series' id with its own number. The owners
+   * ignore an edit of that series with the same or a lower number.
    *
    * The entry continues the series of the last replaced entry only if that entry was made in this
    * run, and no other entry has continued it (`isEndOfSeries`). Otherwise it begins a new series.
    * Suppose that Ada copies the device's folder, and edits the key in both copies. If both
-   * continued the stored series, the owners would take the second write for one that they know, and
-   * it would be lost.
+   * continued the stored series, the owners could ignore one of the two edits for its lower number,
+   * and it would be lost.
    */
   continueSeries(replaced: readonly OutboxEntry[]): void {
     const last = replaced.at(-1)
@@ -257,8 +263,10 @@ export class OutboxEntry implements Write {
   /** Takes over what an earlier write had seen, and its dot if it has one. */
   inherit({ seen, request, receipt }: OutboxEntry): void {
     const joined = joinContexts(this.seen.context, seen.context)
-    // If the receipt may be that of another attempt of the write, its dot cannot be relied on. The
-    // write is then only named, and the context does not cover that dot.
+    // A repeated update can compute other bytes than its first attempt did. The owners keep the
+    // first attempt, and answer with its dot. If this entry covered that dot, it would replace
+    // bytes that its user has never seen. So such a write is only named, and the context does not
+    // cover its dot.
     const reliable = receipt?.mayBeOfOtherAttempt === true ? undefined : receipt
     const earlierWrite =
       receipt === undefined ? [] : [{ request, dot: reliable?.dot ?? unknownDot }]
@@ -267,8 +275,9 @@ export class OutboxEntry implements Write {
     )
     const context =
       reliable === undefined ? joined : afterPut(joined, reliable.dot, reliable.stamp, Infinity)
-    // The list is bounded. `beginningFirst` saves the marker with the creation time of an expiring
-    // value from being cut off.
+    // The list is cut at its end. For a value that expires, one item of the list is no write, but a
+    // marker that says when the value was created. `beginningFirst` moves that marker to the front,
+    // so that it is not cut off.
     this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
   }
 
@@ -355,8 +364,10 @@ export class OutboxEntry implements Write {
     // longer covers the server's dot, so its old value would show as a sibling. A write that is
     // older than what the context remembers therefore counts as superseded.
     if (this.receipt !== undefined && isTooOldFor(record.context, this.receipt.stamp)) return true
-    // The record has the write if it covers its dot, or lists its request id. After a restore, the
-    // record may instead have a *watermark* for the lost dots that its writers had seen.
+    // The record has the write if it covers its dot, or lists its request id. There is a third case
+    // after a restore of the servers, which has lost the write's dot. A later write that was built
+    // on this one, and was sent again, carries a *watermark*: a note that its writer had seen all
+    // dots of that actor up to some counter. If that includes this dot, the write is superseded.
     const dot = this.receipt ?? this.echo
     return (
       (dot !== undefined && covers(record.context, dot)) ||

@@ -142,6 +142,7 @@ export class OfflineLists {
     // user never loses them just when she needs them.
     if (run.connectivity.isConnected) this.#makeFit(bytesMax)
     const lists = [...this.#lists.values()]
+    // Each list checks itself against the disk. `review` is true if it must fetch lost items again.
     const hasLost = lists.filter(list => list.review()).length > 0
     const bytes = this.#bytes()
     // A list may have lost items because other cached copies had filled the storage. So those are
