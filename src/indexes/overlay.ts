@@ -16,9 +16,9 @@ import { RecentMap } from '../dynamo/core/containers/recent-map.ts'
 import { hasSameItems, mustBeReread, type EntryRows } from './entry-rows.ts'
 
 /**
- * A *report* is what the feed has brought of one entry. The feed may report Ada's write before her
- * call ends and marks the entry. So this many reports are remembered, by which `markStale` sees
- * that the stored rows have her write already.
+ * How many reports are remembered. A *report* is what the feed has brought of one entry. The feed
+ * may report Ada's write before her call ends and marks the entry. `markStale` then finds her write
+ * in the remembered report, and knows that the stored rows have it already.
  */
 const reportsMax = 10_000
 

@@ -12,11 +12,14 @@ import type { Derivation, DeriveOptions } from './types.ts'
 import { isVersion, viewOf } from './view.ts'
 
 /**
- * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until it is
- * stopped or the peer is. Several back ends may run the same derivation. A start resumes from a
- * checkpoint, and memory does not grow with the sources. A further call with the same peer, `into` and
- * `intoGroups` takes those lists over, as when a module is reloaded. If you stop the later one, the earlier
- * derivation goes on. A list has one source, so a call with a second source logs a warning.
+ * Keeps the lists of `into` equal to what `rows` gives for the entries of `from`, until you stop
+ * the derivation or the peer. Several back ends may run the same derivation. A start resumes from a
+ * checkpoint, and memory does not grow with the sources.
+ *
+ * If you call `derive` again with the same peer, `into` and `intoGroups`, as when a module is
+ * reloaded, the later call takes those lists over. The earlier derivation pauses if its `rows` or
+ * its source differs, and resumes when you stop the later one. So two calls cannot combine two
+ * sources in one list, and a call with a second source logs a warning.
  *
  * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
  */
@@ -46,14 +49,16 @@ export function derive<Source, Value, Group = undefined>(
   // The call above throws for the problems so far, so `from` and `into` are collections here.
   need(options.from.list !== options.into.list, 'into must be another collection than from')
   reader.finish()
-  // A paused derivation is started again later, so it needs a copy that the caller cannot change.
+  // A later call may pause this derivation (see `takeOver` below), and `start` then runs again when
+  // it resumes. So the options are copied, in case the caller changes its object meanwhile.
   const own = { ...options }
   const start = (): Derivation =>
     new Deriver(realEnvironment, peer, viewOf(own), onError as typeof printDeriveError)
   const { from, fromGroups, into, intoGroups, rows } = own
   const flow = { from: sideOf(from.list, fromGroups), into: sideOf(into.list, intoGroups) }
-  // `takeOver` compares this call with earlier ones, by the lists that they write. That is
-  // impossible if `intoGroups` is a collection without a list name, so such a call just starts.
+  // `takeOver` compares this call with earlier ones, by the names of the lists that they write.
+  // `intoGroups` may be any object with `changes`, and need not have the property `list`. There is
+  // then no name to compare, so such a call just starts.
   if (flow.into.scopes === undefined) return start()
   // The latest call for these lists runs. An earlier call with another `rows` or another source
   // pauses, and resumes when the latest derivation is stopped.

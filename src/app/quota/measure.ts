@@ -26,10 +26,13 @@ export interface MeasureDependencies {
  */
 const page = { limit: 128, bytesMax: 1_000_000 }
 /**
- * A user who creates a team (its *founder*) can fill it before any server knows it, and that data
- * is charged to an account of her own. The team's id begins with her hash and her *generation*, an
- * epoch number (`../model/ids.ts`). This matches what follows the hash in a list's name: any
- * generation in base 36, a backslash, and a separator or the end.
+ * Matches the rest of a list's name after a founder's hash.
+ *
+ * Ada can create (*found*) a team offline, and fill it before any server knows the team. Until one
+ * does, its data is charged to her *founder's account*. To find that data, the scan uses the form
+ * of such a team's id: the hash of her name, a number in base 36 (her *generation*), a colon, and
+ * random digits (`../model/ids.ts`). In a list's name, that colon is escaped by a backslash. So the
+ * pattern is any generation, the backslash, and then a separator or the end.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 

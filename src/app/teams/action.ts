@@ -56,9 +56,10 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
       },
       async apply({ team, users }, { user, update }) {
         await memberships.settle(team, users)
-        // An `update` that returns `undefined` writes nothing. But the sender's page reads the
-        // entries that an action has passed to `update` before it shows the answer. So the page has
-        // the changed rows when its own call resolves.
+        // The sender's page should have the changed rows by the time its call resolves. Before a
+        // page shows an action's answer, it reads each entry that the action has passed to
+        // `update`. So the rows are passed to `update` here, with a function that returns
+        // `undefined` and so writes nothing.
         const ofTeam = teamListOf(peer, team)
         const unchanged = (): undefined => undefined
         await Promise.all([

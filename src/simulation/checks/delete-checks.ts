@@ -1,17 +1,22 @@
 /**
- * Checks that deletes stay deleted. A tombstone is garbage-collected (*reaped*) only after the
- * grace period in true time, whatever the clocks say, and only after every owner has confirmed that
- * exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at
- * the end, whoever held it and however long they were away.
+ * Checks that deletes stay deleted, in four ways:
+ *
+ * - A tombstone is garbage-collected (*reaped*) only after the grace period.
+ * - It is reaped only after every owner has confirmed that exact record.
+ * - A reaped tombstone is not accepted again.
+ * - No value that it deleted exists at the end, whoever held it and however long they were away.
  *
  * An owner *orders* the other owners to reap a tombstone. Each then keeps only a *grave*, a small
- * row with the delete's version. A *copy* is one peer's record of one key.
+ * row with the delete's version. A *copy* is one peer's record of one key. A simulated peer's
+ * `ringPeer` is its protocol state.
  *
- * Peers measure the grace period in *cluster time*, a clock that they share. Peers that have never
- * met the others have their own cluster time, so their deletes look older by the difference.
+ * The checks measure the grace period in *true time*, the simulator's own clock, so a wrong wall
+ * clock excuses no early reaping. The peers measure it in *cluster time*, a clock that they share
+ * while they are in contact. A peer that is out of contact can be behind in cluster time, and its
+ * deletes then look older than they are. The checks allow for that (`#leadOfOthers`).
  *
- * *True time* is the simulator's own clock. The checks follow each peer's disk writes as well as
- * its events, because a peer may crash between reaping a tombstone and reporting that.
+ * The checks follow each peer's disk writes as well as its events, because a peer may crash between
+ * reaping a tombstone and reporting that.
  */
 import { equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { covers, type CausalContext } from '../../dynamo/core/versions/causal-context.ts'
@@ -171,8 +176,9 @@ export class DeleteChecks {
    * the two meet, her delete looks a minute older to Ben than it is, so he may reap it a minute
    * early.
    *
-   * A peer that has just connected may be ahead too, by up to `silenceMsMin`: its time went on
-   * while it was silent, and it may not have said so yet.
+   * Connected peers adopt each other's time, so less is allowed between them: at most
+   * `silenceMsMin`. A peer's cluster time runs on for that long after its last contact. So Ben may
+   * be that far ahead when he has just connected, and has not yet told Ada his time.
    */
   #leadOfOthers(peer: PeerId): number {
     const { cluster } = this.#dependencies

@@ -86,7 +86,11 @@ function rank(address: ParsedAddress, context: DialContext): number {
   return address.relay !== undefined && !context.isConnected(address.relay) ? 1 : 0
 }
 
-/** Keeps one address per relay and kind: the relay's several addresses lead to the same place. */
+/**
+ * Drops addresses that lead to the same place, as the several addresses of one relay do. For each
+ * relay it keeps one address whose traffic goes through the relay (`relayed`), and one for WebRTC,
+ * which needs the relay only for signalling.
+ */
 function withoutDuplicates(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
   const seen = new Set<string>()
   return addresses.filter(address => {

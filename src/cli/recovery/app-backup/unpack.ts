@@ -32,7 +32,7 @@ import { isKeyOf, type AppSummary } from './summary.ts'
 
 const smallFileBytesMax = 4096
 
-/** Reads all of it. Throws `ERR_BACKUP_CORRUPT`. */
+/** Reads the whole archive, and returns a summary. Throws `ERR_BACKUP_CORRUPT` if it is damaged. */
 export async function checkApp(file: string, terminal: Terminal): Promise<AppSummary> {
   let label: AppLabel | undefined
   let store: BackupSummary | undefined

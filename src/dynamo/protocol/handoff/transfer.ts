@@ -70,8 +70,9 @@ export class Transfer extends Machine<TransferDependencies> {
   /** True until the pass has ended. */
   isRunning = false
   /**
-   * True once this peer has begun to leave the cluster in a way that may still be cancelled. No
-   * copy is dropped for the rest of the run.
+   * True once this peer has begun to leave the ring because its user signs out. The sign-out may
+   * still be refused, and she then goes on reading from this replica. So no copy is dropped for the
+   * rest of the run, even after it has been handed over.
    */
   keepsCopies = false
   /** The digest of the last settled ring. It is empty while no ring is settled. */
@@ -146,15 +147,19 @@ export class Transfer extends Machine<TransferDependencies> {
     if (!this.#isPaused) this.#spawn(this.#plan(this.#newPass(true)))
   }
 
-  /** Sends and drops nothing until {@link resume}. */
+  /**
+   * Sends and drops nothing until {@link resume}. The pass is replaced by one that counts as
+   * running but is never planned, so `isMoving` is true for every key meanwhile.
+   */
   pause(): void {
     this.#isPaused = true
     this.#newPass(true)
   }
 
   /**
-   * Resumes after `pause`. It always makes a new pass, because copies whose hints were delivered
-   * meanwhile have stayed.
+   * Resumes after `pause`, always with a new pass. Hinted handoff normally drops a copy that this
+   * peer does not own as soon as it has delivered the last hint. During the pause `isMoving` has
+   * prevented that, so a pass must drop those copies.
    */
   resume(): void {
     this.#isPaused = false
@@ -170,8 +175,9 @@ export class Transfer extends Machine<TransferDependencies> {
   }
 
   /**
-   * Marks the ring as unsettled, because the copies here no longer match it. If that ring comes
-   * back, it needs another pass, even after a crash.
+   * Forgets the digest of the settled ring, also on the disk. Call it when the ring changes, or
+   * when this peer may have lost copies. Even if the same ring is in force later, or after a crash,
+   * it then no longer counts as settled, and gets a new pass.
    */
   unsettle(): void {
     if (this.#settledDigest !== '') this.#writeDigest('')
@@ -276,7 +282,9 @@ export class Transfer extends Machine<TransferDependencies> {
     const targetsOf = (partition: number): readonly PeerId[] =>
       routing.ring().isOwner(routing.self, partition) ? [] : ownersOwed(routing, partition)
     pass.rings = routing.rings()
-    // A scan can miss rows that are on their way to the disk, so their keys get hints first.
+    // Partitions are sent by scanning the disk, and a scan can miss a write that is not durable
+    // yet. So each key with such a write first gets a hint for its new owners, and hinted handoff
+    // delivers it. If a hint cannot be stored, this is tried again.
     const hint = (key: Uint8Array): Task<boolean> =>
       hints.keep(targetsOf(partitionOfKey(routing.ring(), key)), key)
     while ((yield* all(replica.keysUnderWay(), hint)).includes(false))
@@ -318,7 +326,8 @@ export class Transfer extends Machine<TransferDependencies> {
   #endPassIfDone(): void {
     const { isPlanned, isOutdated, owed, dropping, rings } = this.pass
     if (!this.isRunning || !isPlanned || owed.size + dropping.length > 0) return
-    // The ring has changed in this step, and `ringChanged` follows.
+    // The next ring is no longer the one that this pass was planned for, so the pass must not
+    // settle it. `ringChanged` has yet to be called for that change, and will replace the pass.
     if (rings !== undefined && rings.next !== this.dependencies.routing.ring()) return
     if (isOutdated) return this.restart()
     this.isRunning = false

@@ -108,12 +108,17 @@ export function mayMissWrites(routing: Routing, partition: number): boolean {
 }
 
 /**
- * Returns true if the replies to a read in a browser do not show that the result is up to date.
- * `replied` has this peer, and the others that have answered. There are two such cases:
+ * Returns true if a read in a browser may have missed the latest write, although it has replies.
+ * `replied` lists the peers that have answered, this browser among them.
  *
- * - No other owner has answered, and this browser may have missed writes while it was closed.
- * - One other owner has answered, but it is a browser too, the owning servers are silent, and this
- *   browser has not yet received its copies of the partition (`holdsCopies`).
+ * Ada's browser was closed while Ben wrote a key. She then reads it with R=2, and her own replica
+ * and a fallback answer. That makes two replies, yet neither need have Ben's write. So the result
+ * depends on how many owners other than her browser have answered:
+ *
+ * - With none, the read is unproven.
+ * - With one, it is unproven only if the partition has servers among its owners, none of them has
+ *   answered, and her browser has not yet received its copies of the partition (`holdsCopies`).
+ * - With two or more, the read is accepted.
  */
 export function areUnproven(
   routing: Routing,
@@ -126,7 +131,7 @@ export function areUnproven(
   // over yet, so its reply does not show that nothing newer exists.
   const owners = [routing.self, ...ownersInBoth(routing.rings(), partition)]
   const peers = replied.filter(peer => owners.includes(peer as PeerId))
-  // `peers` are this browser and the owners that have replied. Two other owners are always enough.
+  // `peers` includes this browser, so more than two means that two other owners have replied.
   if (peers.length > 2) return false
   const servers = routing
     .ring()
@@ -162,11 +167,18 @@ export function firstReachable(
 }
 
 /**
- * The coordinator of a put: the first reachable durable peer of the preference list, else the first
- * reachable peer. So the writes of a key come from few peers, which keeps its vector clock short,
- * and an acknowledged write is on a durable disk. If this peer is an owner and as good a choice as
- * any other, it picks itself, which saves a round trip. Next comes `preferred`, if that is a
- * durable owner. `strict` allows only owners.
+ * Chooses the coordinator of a put, among the reachable peers that are not in `except`. It takes
+ * the first of these:
+ *
+ * - This peer, if it is a durable owner and has finished joining. That saves a round trip.
+ * - `preferred`, on the same conditions. It is the peer that has coordinated this peer's recent
+ *   puts (`../requests/affinity.ts`).
+ * - The first durable peer of the preference list.
+ * - This peer, if it is an owner and has finished joining.
+ * - The first peer of the preference list.
+ *
+ * So the writes of a key come from few peers, which keeps its vector clock short, and they are on a
+ * durable disk wherever possible. `strict` allows only owners.
  */
 export function nextCoordinator(
   routing: Routing,

@@ -4,9 +4,10 @@
  * them.
  *
  * A *registration* is this device's signed request to subscribe at the group's relays, and a
- * *withdrawal* is the signed request that ends it at one relay. Both are signed together, with
- * consecutive sequence numbers. So if Ada leaves a group while offline, her device can delete the
- * group's secret at once, and still unsubscribe later.
+ * *withdrawal* is the signed request that ends it at one relay. Signing needs keys that derive from
+ * the group's secret. So the withdrawal is signed in advance, together with the registration and
+ * with the next sequence number. If Ada leaves a group while offline, her device can then delete
+ * the secret at once, and still unsubscribe later.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

@@ -86,8 +86,10 @@ export function serviceOf(peer: Lifecycle) {
     return peer.run
   }
   /**
-   * Completes a request from another tab, which comes without its signal, and with that tab's
-   * default timeout. Unless the caller has set `timeoutMs`, this peer's default counts instead.
+   * Gives a request the signal and the timeout that apply at this peer. A signal cannot be cloned,
+   * so a request from another tab arrives without one, and gets that of its `Caller`. It also
+   * arrives with the calling tab's default timeout. That is replaced by this peer's default, unless
+   * the app has passed `timeoutMs` itself (`named` lists the options that it has passed).
    */
   const localRequest = (request: Request, { signal }: Caller): Request => {
     const { timeoutMs } = request.named.includes('timeoutMs') ? request : peer.run.options
@@ -155,7 +157,12 @@ export function serviceOf(peer: Lifecycle) {
           ? async page => void caller.back?.(page).catch(() => undefined)
           : showsPages && caller.back
       ),
-    /** Makes the key's edits stop waiting for the owners, as when their tab is closing. */
+    /**
+     * Makes the key's pending edits stop waiting for the owners, as when their tab is closing. The
+     * tab may be gone before it can be asked for the new value. So it can pass `made`, the write
+     * that it has computed from the local view. `calls` are the ids of the calls that this write
+     * stands for.
+     */
     hurry: (_caller: Caller, key: Uint8Array, made?: PlannedWrite, calls?: readonly TabCall[]) =>
       peer.requests.hurry(key, made, calls),
     watch: ({ signal }: Caller, key: Uint8Array, id: string) => {
@@ -213,6 +220,10 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)
     },
+    /**
+     * Waits until the writes that are in the outbox have been sent, apart from those in `except`.
+     * With `shared`, another member must have them too.
+     */
     sent: ({ signal }: Caller, except: NotAwaited, shared: boolean) =>
       untilSent(peer, except, shared, signal),
     refused: (caller: AskedCaller<RefusalUpdate>) =>
@@ -264,9 +275,11 @@ export function serviceOf(peer: Lifecycle) {
     offerToPersist: ({ back, signal }: AskedCaller<void, void>) =>
       peer.persistence.offered(back, signal),
     forget: (_caller: Caller, options: CheckedForgetting) => peer.forget(options),
+    /** Makes the peer take no writes and contact nobody, before its data moves to a new link. */
     freeze: async (_caller: Caller) => {
       await peer.memberCode?.freeze(peer)
     },
+    /** Reads the rows that this device has stored about its group's mailboxes. */
     mailboxRows: async (_caller: Caller) => peer.memberCode?.mailboxRows(running()),
     /** A tab registers its other unsent work, such as files (`../../api/parts.ts`). */
     offerParts: ({ back, signal }: AskedCaller<PartsQuestion, readonly PartCount[]>) => {

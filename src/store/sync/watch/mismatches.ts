@@ -133,20 +133,24 @@ export class Mismatches {
     const areAllOwners = (replied: readonly string[]): boolean =>
       peer.run.protocol.isFullReplica ||
       peer.run.protocol.owners(key).every(owner => replied.includes(owner))
+    // The values in `record` need not be transferred again. The last argument says when the replies
+    // are enough. Until they are, the read is repeated with a larger quorum.
     const found = await this.#reads.key(
       key,
       () => record,
       replied => !needsAllOwners || !this.#mismatches.has(name) || areAllOwners(replied)
     )
-    // A page that has arrived during the read may be newer than the answer, which must then not
-    // replace it. Records are compared by content: in the watch of a key, the answer itself has
-    // just become the source's record.
+    // The answer may replace the item only if nothing new has reached the item during the read,
+    // because a page of the feed may be newer than the answer. The source's records are compared by
+    // content, and not by identity. In the watch of a single key, every answer of the owners is
+    // stored as the source's record, so this very read may have put an equal object there.
     const isSourceUnchanged =
       compareRecords(item.sourceRecord ?? emptyRecord, sourceRecord ?? emptyRecord) === 'equal'
     const isUnchanged =
       items().all.get(name) === item && item.learnedMs === learnedMs && isSourceUnchanged
     if (!needsAllOwners || found?.from !== 'owners' || !areAllOwners(found.replied)) return
     if (!isUnchanged || !this.#mismatches.has(name)) return
+    // The answer replaces the cached copy too. `false` says that the replica here may lack it.
     peer.view.keep(key, found.confirmed, false)
     items().replace(key, found.confirmed)
   }
