@@ -3,9 +3,9 @@
  * calls. Each checks its options, and runs a query (`queries.ts`) on the `RunningIndex`, which the
  * first call starts.
  *
- * A call that returns a promise waits until the index is *whole*, so that it has been through the
- * entire list, and *settled*, so that it has all that the device can know now. A live value does
- * not wait, and shows what there is. `README.md` has the design.
+ * A call that returns a promise waits until the index is whole and settled. *Whole* means that it
+ * has been through the entire list, and *settled* that it has all that the device can know now. A
+ * live value does not wait, and shows what there is. `README.md` has the design.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Collection } from '../store/api/collections.ts'

@@ -15,8 +15,9 @@
  * takes the seat again for the cancelled booking.
  *
  * Only one action may release a holder's claim. Say that two actions cancel Ada's booking, and Ben
- * books the seat after the first: the slower one would erase his booking. So an action must first
- * take a second claim, the *right to release*, whose name is made of the claim and its holder.
+ * books the seat after the first. The slower one cannot free Ben's claim. But if it were accepted,
+ * its writes to the app's own data would erase his booking there. So an action must first take a
+ * second claim, the *right to release*, whose name is made of the claim and its holder.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
@@ -81,7 +82,7 @@ export class Claims {
     }
   }
 
-  /** The action that holds the claim, if it has this id. */
+  /** Returns the claim's holder, `SENDER:ID`, if its ID is `id` and it still holds the claim. */
   async holderOf(claim: string, id: string): Promise<string | undefined> {
     const holder = await this.#change(claim, old => old)
     return holder?.endsWith(`:${id}`) === true && (await this.#stillHolds(holder, claim))

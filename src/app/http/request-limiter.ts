@@ -32,9 +32,9 @@ export interface Admission {
    */
   charge(requests: number, writtenBytes: number): void
   /**
-   * Says how many bytes the request holds now. Throws `ERR_OVERLOADED` if it ceases to be small
-   * while the memory limit is reached. A large request may grow, so that no answer breaks off
-   * midway.
+   * Sets how many bytes the request holds now. Throws `ERR_OVERLOADED` if that takes it past {@link
+   * smallBytesMax} while the user or the server is at the memory limit. A request that is already
+   * past that size may grow further, so that no answer breaks off midway.
    */
   hold(bytes: number): void
   /** True while it holds no more than {@link smallBytesMax}. */

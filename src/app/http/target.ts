@@ -54,8 +54,8 @@ export class Target {
 
   /**
    * `segments` maps each placeholder of the route's path, such as `key`, to its text, still
-   * encoded. Throws `ERR_OPTIONS` for a parameter that is not among those that the route has
-   * `taken`.
+   * encoded. `taken` lists the other parameters that the route accepts. Throws `ERR_OPTIONS` if the
+   * query has a parameter that is in neither.
    */
   constructor(
     segments: Readonly<Record<string, string>>,

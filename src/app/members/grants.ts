@@ -84,9 +84,10 @@ export function grantsFor(
   }))
   const mayFound = rules.roles.size > 0 && rules.space?.foundedMax !== 0
   if (generation !== undefined && mayFound) {
-    // The ids of the teams that she creates begin with the generation's prefix and a colon. `slice`
-    // cuts off the last character of the list's name, so that the grant ends just before that
-    // colon, and covers each team of the generation.
+    // The ids of the teams that she creates have the form `HASH GENERATION:RANDOM`, without the
+    // space. `generationPrefix` gives the part up to and including the colon, and `listOf` escapes
+    // that colon with a backslash. `slice` cuts off the colon, so the grant ends with the
+    // backslash, and covers each team of the generation.
     const prefixOf = (name: string): string =>
       listOf(name, generationPrefix(user, generation)).slice(0, -1)
     scopes.unshift({ prefixOf, own: founderRole, shown: founderRole })

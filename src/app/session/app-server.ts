@@ -17,7 +17,7 @@ export interface Account {
   readonly authority: string
   /** The cluster's name. Only `startServer` tells it. */
   readonly cluster?: string | undefined
-  /** When `startServer` has made the key, if it knows that. */
+  /** The time at which that key was made. Only `startServer` tells it, and only if it knows. */
   readonly keyMadeAtMs?: number | undefined
 }
 
@@ -25,7 +25,10 @@ export interface Account {
 const answerBytesMax = 2 ** 21
 
 export class AppServer {
-  /** Has an error while the server refuses this browser because it has lost the browser's data. */
+  /**
+   * Has an error while the server refuses this browser. A server does that if it has lost the data
+   * that the browser has synced with it before (see `headers`).
+   */
   readonly lostData: Cell<StoreError | undefined> = cell<StoreError | undefined>(undefined)
   readonly #options: PageOptions
   readonly #known: () => Partial<Account>

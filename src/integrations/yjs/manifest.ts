@@ -11,7 +11,7 @@
  * the key, and differ in when they write:
  * - `ensureListed` writes only if the key lacks the edition.
  * - `rewrite` also writes if the key has it, so that the document survives a concurrent delete.
- * - `rewriteUnlessDeleted` does so too, but yields to an earlier delete by this device.
+ * - `rewriteUnlessDeleted` is like `rewrite`, unless this device has already deleted the key.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { PutResult, UpdateChange, WatchChange } from '../../store/api/requests.ts'
@@ -141,9 +141,10 @@ export class Manifest {
   #putForShownKey(): Put {
     const { key: shown, isCurrent, stored } = this.#reader
     const { key, items } = this.#dependencies
-    // `editionsOf` takes a log whose key has no value for a deleted document. While the reader is
-    // not current, the key's value may just not have arrived yet. So the records are then left out,
-    // and are not marked as deleted.
+    // If the log has records and the key has no value, `editionsOf` may conclude that the document
+    // was deleted. It then moves `deletedUntil` past those records, which makes those of 0.2.0
+    // invalid for good. But while the reader has not caught up with the owners (`isCurrent`), the
+    // key's value may just not have arrived yet. So `editionsOf` then gets no records.
     const records = isCurrent ? stored : []
     const replacing = shown && this.#putReplacing(shown, records)
     return replacing ?? { key, value: valueOf([items.edition], 0) }
@@ -176,9 +177,12 @@ export class Manifest {
   }
 
   /**
-   * The one value that says the same as the key's present values, and also lists the own
-   * edition. A *foreign* value, which is no list of editions, is kept as it is. If there are
-   * several foreign values, one would be lost, so the result is `undefined`.
+   * Returns one value that lists all editions of the key's present values, and the own edition too.
+   * `records` are those of the log. They matter only if the key has no value, to tell which of them
+   * a deleted document has left behind.
+   *
+   * A *foreign* value, which is no list of editions, is kept as it is. If there are several foreign
+   * values, one would be lost, so the result is `undefined`.
    */
   #valueReplacing(
     { values, siblings }: Omit<Shown, 'context'>,
@@ -197,7 +201,10 @@ export class Manifest {
     return valueOf(this.#withoutUnused(withOwnEdition), deletedUntil)
   }
 
-  /** Leaves out the old editions of which the log has no record. The first one always stays. */
+  /**
+   * Leaves out the old editions of which the log has no record. The first edition always stays: it
+   * is the one that a newly opened `Doc` adopts (see `changed`).
+   */
   #withoutUnused(editions: readonly number[]): readonly number[] {
     if (!this.#reader.isCurrent) return editions
     const used = new Set(this.#reader.stored.map(({ name }) => name?.edition))

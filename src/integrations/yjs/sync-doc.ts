@@ -19,12 +19,13 @@ import type { DocOptions, SyncedDoc } from './synced-doc.ts'
  * its edits, however large the document is.
  *
  * The key may be `[list, id]`. A document exists from its first edit on, and `peer.range(list)`
- * then lists it. `keepOffline(list)` keeps those ids, and not the text. To take a document along,
- * keep it open until `isCaughtUp`.
+ * then lists it. Its text is stored apart from the key, so `keepOffline(list)` downloads only the
+ * ids. To have a document's text offline, keep it open until `isCaughtUp`.
  *
- * A `Doc` that has content is saved whole, so start with an empty one unless you import a document.
- * Give a user who may only read an empty `Doc` each time, with no other provider, because content
- * that it brings is refused as an edit. A subdocument needs its own call and key.
+ * Whatever `doc` already contains is saved as an edit, so start with an empty `Doc` unless you
+ * import a document. Give a user who may only read an empty `Doc` each time, with no other Yjs
+ * provider, because content from such a provider would be refused as her edit. A subdocument needs
+ * its own call and key.
  *
  * @example const note = syncDoc(peer, ['notes', 'today'], doc)
  */
@@ -42,16 +43,18 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
 }
 
 /**
- * Deletes a document: the list of its edits, and then its key. Whoever still has it open and edits
- * it saves all of it again. Offline it fails with `ERR_NOT_KNOWN_YET`, and otherwise like
- * `Peer.deleteList`. After an error the document is still listed, so call it again.
+ * Deletes a document: first its stored edits, and then its key. Whoever still has it open and edits
+ * it saves all of it again. Offline the call fails with `ERR_NOT_KNOWN_YET`, and otherwise like
+ * `Peer.deleteList`. After an error the key still exists, so call it again.
  *
  * To delete all documents of a list, call it for each, and repeat that until `peer.range(list)` is
  * empty.
  *
- * If another user has edited over 128 KiB offline, or closes the document within a moment of the
- * delete, it is listed again. Its text is restored from her `Doc` if that is still open. Otherwise
- * she gets `ERR_DELETED` on opening it.
+ * An edit that the delete has not seen brings the document back, and needs the deleted text that it
+ * builds on. So a device that edits offline saves a copy of the whole document, if that has at most
+ * 128 KiB. Say that Ada edits a larger document offline, or closes a document within a moment of
+ * the delete. Then its key comes back without that copy. Her `Doc` restores the text if it is still
+ * open. Otherwise she gets `ERR_DELETED` when she next opens the document.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])
  */

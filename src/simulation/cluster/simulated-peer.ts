@@ -243,8 +243,8 @@ export class SimulatedPeer implements RunHost {
   }
 
   /**
-   * The request id of this peer's write with this number. `cluster.nextRequest` takes a number that
-   * was not used yet.
+   * The request id of this peer's write with this number. For a new write, call
+   * `cluster.nextRequest`, which picks an unused number.
    */
   nextRequest(counter: number): RequestId {
     return numberedRequest(this.ringPeer?.membership.record?.replica ?? '0'.repeat(16), counter)
@@ -316,6 +316,7 @@ export class SimulatedPeer implements RunHost {
     this.#run?.input(() => this.#run?.handlers?.unreachable(peer))
   }
 
+  // Ends the run. With `goodbye` the other peers are told, and otherwise they notice it later.
   #end(goodbye: boolean): void {
     const run = this.#run
     this.#run = undefined

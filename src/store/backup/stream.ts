@@ -1,14 +1,17 @@
 /**
  * The continuous backup of one server, from its start to its stop. It acquires the *lease* that
- * makes it the only writer (`lease.ts`), uploads the commits in batches called *segments*
- * (`sender.ts`), and lets callers wait for that. `maintenance.ts` adds the snapshots. An outage of
- * the bucket stops no write.
+ * makes it the only writer (`lease.ts`). It uploads the *commits*, which are the writes to the
+ * server's own storage, in batches called *segments* (`sender.ts`), and lets callers wait for that.
+ * `maintenance.ts` adds the snapshots. An outage of the bucket stops no write.
  *
  * The lease is held by writing the next segment, and the *tip* is the last segment that the bucket
  * has. A segment's `mark` says how it follows the earlier ones (`format.ts`): `resumed` after a
  * start, `late` if the server has run without the bucket, and `replaced` if restored data begin
- * there. `problems` has the current failures by their kind. `'segments'` means an *outage*: the
- * bucket takes no segments. `'lease'` means that the backup has ended for good.
+ * there.
+ *
+ * `problems` has the current failures by their kind. `'segments'` means an *outage*: the bucket
+ * takes no segments. `'lag'` means that an upload is overdue, or that the backup is catching up
+ * after an outage. `'lease'` means that the backup has ended for good.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { streamWaitMs } from '../../dynamo/core/limits.ts'
@@ -158,7 +161,10 @@ export class BackupStream {
     this.#sender?.add([row])
   }
 
-  /** Resolves when the bucket has all commits so far, or counts as unreachable. */
+  /**
+   * Resolves when the bucket has all commits so far. It also resolves if the bucket has an outage,
+   * so that the outage holds no caller up.
+   */
   async backedUp(priority: BackupPriority = 'foreground'): Promise<void> {
     // A caller in the background lets its rows wait for further ones, to share a segment. It waits
     // for the default delay, and not for the configured `delayMs`, which may be minutes.

@@ -129,6 +129,7 @@ export class EntryFormat {
     if (before.error !== undefined) throw before.error
     const exists = before.value !== undefined
     if (exists && this.#isSame(before.value, value)) return undefined
+    // The argument `false` is `isPut`: a command's edit counts as an update of what it has read.
     // `needsDots` is true for a type that tells edits apart by their actors, as a counter, a set
     // and a map do. A repeated edit could count twice there, so it gets an idempotency key
     // (`requestName`).

@@ -6,9 +6,12 @@
  *
  * The later limits are those of the data types (CRDTs), which use some words in their own way. An
  * *entry* is an item of a collection. A *record* is there a value with fixed fields, like a struct,
- * and an *actor* is one page or process that edits a value. A *move* gives an entry another key,
- * and later edits *follow* it there. In presence, a *room* is a channel that tells who is online,
- * and a *visitor* is a participant.
+ * and an *actor* is one page or process that edits a value. A counter stores one *count* for each
+ * actor, and its value is their sum. A *move* gives an entry another key, and later edits *follow*
+ * it there. An app *puts back* a value when it deletes the value and writes it again, as an undo
+ * does. `store/crdt/README.md` explains these mechanisms.
+ *
+ * In presence, a *room* is a channel that tells who is online, and a *visitor* is a participant.
  */
 
 /** Longest key in bytes; a longer one is refused with `ERR_KEY_TOO_LARGE`. (*wire*) */
@@ -22,9 +25,10 @@ export const valueBytesMax: number = 1024 * 1024
  */
 export const siblingsMax = 64
 /**
- * Superseded writes that a sibling lists, to recognise retries: the latest ones, each writer's
- * last, and series of offline edits. Any other write is recognised only by peers that have seen it
- * in their current run. (*wire*)
+ * Most request ids of overwritten writes that a sibling lists, so that a late retry of such a write
+ * does not bring its value back. The list prefers the latest writes, the last write of each writer,
+ * and the ids of series (see `seriesMax`). A write that is not listed is recognised only by peers
+ * that have seen it in their current run. (*wire*)
  */
 export const supersededWritesMax = 32
 /**
@@ -171,27 +175,39 @@ export const moveFollowedMs: number = 30 * 24 * 3_600_000
 /** Moves from one id whose destinations are remembered. An edit follows no earlier one. */
 export const forwardingPlacesMax = 16
 /**
- * Counters whose counts a page or process remembers after it has read or deleted them. An earlier
- * one that is put back counts anew.
+ * Counters whose counts a page or process remembers after it has read or deleted them. Say that Ada
+ * deletes a counter of 3 and puts it back, while Ben raises it to 5 offline. Her page writes the
+ * remembered counts again, so the two merge to 5. If it has forgotten them, her 3 is a new count,
+ * and they merge to 8.
  */
 export const knownCountersMax = 20_000
-/** New records and maps that a page remembers in case they were moved. Each takes 1 or 2 kB. */
+/**
+ * Newly created records and maps that a page remembers. An app may move a value by a put and a
+ * later delete, and that delete then adds to the new value the fields that this version of the app
+ * does not know. Each takes 1 or 2 kB.
+ */
 export const createdPartsMax = 50_000
 /** The most distinct keys or ids among the records and maps of `createdPartsMax`. */
 export const createdKeysMax = 20_000
 /**
- * Memory of a page or process for the entries with fields that it does not know. One that it has
- * forgotten loses those fields if it is put back.
+ * Bytes in which a page or process remembers the fields that another version of the app has
+ * written, and that its own data type lacks. An entry that is put back gets those fields again,
+ * unless they have been forgotten.
  */
 export const unknownFieldsBytesMax = 33_554_432
 /**
- * Stored bytes of the deleted entries that a page or process remembers. One that it has forgotten is
- * written anew if it is put back.
+ * Stored bytes of the deleted entries that a page or process remembers. The fields of a remembered
+ * entry get their old times when it is put back, so that an undo does not win over somebody's
+ * offline edit. A forgotten entry is written as a new one.
  */
 export const deletedEntriesBytesMax = 1_048_576
-/** The longest time between the put and the delete of a move. */
+/** The longest time between a put and a delete of the same value that are taken for one move. */
 export const movingMsMax = 600_000
-/** Counts of a removed counter that a new one cancels. Where there were more, it counts anew. */
+/**
+ * Most counts of a removed counter that the counter which replaces it cancels, by storing their
+ * negatives. That keeps a concurrent edit from bringing the removed counts back on top of the new
+ * value. If the removed counter had more counts, none is cancelled.
+ */
 export const cancelledCountsMax = 128
 /**
  * Replaces `cancelledCountsMax` with full replication, where a counter keeps a count for each
@@ -199,8 +215,10 @@ export const cancelledCountsMax = 128
  */
 export const cancelledVisitsMax = 4096
 /**
- * Actors of one device that a counter, set or map keeps apart. Each start of a page or process that
- * edits it is one. Older ones are retired into one sum.
+ * Actors of one device that a counter, set or map stores separately. Each start of a page or
+ * process that edits the value adds an actor. To bound the value's size, the device *retires* its
+ * older actors: it folds them into one sum. An edit that arrives after its actor was retired is
+ * lost.
  */
 export const deviceActorsMax = 64
 /**
@@ -209,28 +227,33 @@ export const deviceActorsMax = 64
  */
 export const deviceActorsBesideRefusedMax = 512
 /**
- * With full replication, a counter, set or map retires no actor while its entry is smaller. Two such
- * entries that have nothing in common still merge into one below `valueBytesMax`.
+ * With full replication, a counter, set or map retires no actor until its entry is larger than
+ * this. Two entries of this size that have nothing in common still merge into one below
+ * `valueBytesMax`.
  */
 export const unretiredBytesMax: number = 384 * 1024
 /**
- * Edits with a `requestId` that a value of a data type can undo, if they also ran elsewhere. It
- * keeps as many that did run twice.
+ * Edits with a `requestId` for which a value keeps an *annotation*, a note of what the edit has
+ * added to each counter. If a retry has applied the same edit at another peer too, the annotations
+ * let the merge undo one of the two. The value also keeps the annotations of this many edits that
+ * are known to have been applied twice.
  */
 export const namedAttemptsMax = 64
 /**
- * Like `namedAttemptsMax`, for edits of counters without a `requestId`, unless their calls are
- * known to have succeeded.
+ * Like `namedAttemptsMax`, for edits of counters without a `requestId`. The writer drops such an
+ * annotation once it knows that its call has succeeded.
  */
 export const unnamedAttemptsMax = 20
 /**
- * Bytes of the annotations on each of these kinds of edits. An annotation takes about 110, and for
- * each counter that it changed 15 more than its keys.
+ * Bytes of a value's annotations, for each of three kinds of edits: those with a `requestId`, those
+ * without one, and those that were applied twice. An annotation takes about 110 bytes. Each counter
+ * that the edit has changed adds 15 bytes, and the length of the keys that lead to it.
  */
 export const attemptAnnotationsBytesMax = 65_536
 /**
- * Earlier edits with a `requestId` that a value still knows, so that a repetition does nothing.
- * Each takes 10 bytes; the oldest are forgotten.
+ * Older edits with a `requestId` of which a value keeps only a hash, after their annotations were
+ * dropped. A repetition that finds its hash there does nothing. Each takes 10 bytes, and the oldest
+ * are forgotten.
  */
 export const requestFingerprintsMax = 4096
 /** Bytes of a visitor's name and state; more is refused with `ERR_VALUE_TOO_LARGE`. */
@@ -263,13 +286,15 @@ export const cachedPagesMax = 256
  */
 export const earlyPagesMax = 1024
 /**
- * The latest writes that a sibling lists in any case. Beyond these, the last write of another
- * writer takes the place of a later one.
+ * When a sibling's list of overwritten writes exceeds `supersededWritesMax`, this many of the
+ * latest stay in any case. Among the older ones, the last write of each writer is preferred, so
+ * that one busy writer does not push out all others.
  */
 export const latestWritesMin = 16
 /**
- * Series of offline edits that one write stands for, and that a sibling lists however many writers
- * it has. (*wire*)
+ * A *series* is a device's successive offline edits of one key, under one id by which they are
+ * recognised if they are sent again. One write carries at most this many such ids. A sibling whose
+ * list of overwritten writes is full prefers to keep this many of them. (*wire*)
  */
 export const seriesMax = 8
 /** Entries of one handoff or view message. (*wire*) */

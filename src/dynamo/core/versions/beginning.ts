@@ -62,8 +62,8 @@ export function seenByWriter(shown: StoredRecord, wallMs: number, earlier?: Seen
 }
 
 /**
- * Encodes a marker as a request id. Its creation time is put before the value's expiry, whatever
- * the clocks say. The generation wraps around after five hexadecimal digits.
+ * Encodes a marker as a request id. A creation time that is not earlier than `expiresAtMs` is
+ * lowered to one millisecond before it. The generation wraps around after five hexadecimal digits.
  */
 export function encodeMarker(
   { generation, createdMs }: Beginning,

@@ -58,8 +58,8 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
     close: async settle => {
       const closed = once(server, 'close')
       server.close()
-      // The socket is removed before the peer stops. Afterwards the next process may have taken the
-      // folder, and the socket at this path would be its own.
+      // The socket is removed before the peer stops. Afterwards another process may have taken the
+      // folder, and a later removal would delete that process's socket.
       await endpoint.release().catch(() => undefined)
       await settle()
       server.closeIdleConnections()
@@ -75,8 +75,8 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
  */
 async function listenPrivately(server: Server, path: string): Promise<void> {
   const isWindows = process.platform === 'win32'
-  // The umask applies to the whole process. This one keeps all rights of the owner, so it does not
-  // lock an app out of files that it creates meanwhile.
+  // The umask applies to the whole process. The mask 0o077 takes no right from a file's owner, so
+  // it does not lock an app out of files that it creates meanwhile.
   const umask = isWindows || !isMainThread ? undefined : process.umask(0o077)
   try {
     // A worker of `node:cluster` would otherwise let the primary process make the socket.

@@ -148,7 +148,8 @@ export class StoredMailbox implements SegmentStorage {
     try {
       if (this.has() && record !== this.#tables.record) this.#tables.write(record)
     } catch (failure) {
-      // An account that may write no more rows today can still serve reads.
+      // The operator's Cloudflare account may have used up its row writes for today. The read is
+      // served all the same.
       this.#context.report(failure)
     }
     return record.names

@@ -226,9 +226,10 @@ export function createNetwork(
 }
 
 /**
- * Returns the seal that authenticates contexts. While a new secret replaces an old one, some peers
- * know only the old. So contexts are sealed with the oldest secret, which all peers know, and those
- * of the other secrets are accepted too.
+ * Returns the seal that authenticates contexts. `issuers` has one signing key for each of the
+ * cluster's secrets, the oldest last. While a new secret replaces an old one, some peers know only
+ * the old. So contexts are sealed with the oldest secret, which all peers know, and those of the
+ * other secrets are accepted too.
  */
 export function sealOf(cluster: string, issuers: readonly Identity[]): ContextSeal {
   const seals = issuers.map(issuer => contextSeal(cluster, issuer.sign(utf8('dynamesh contexts'))))

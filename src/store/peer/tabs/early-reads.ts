@@ -226,10 +226,7 @@ export class EarlyReads {
 
   /**
    * Builds the result of a key, with the context that tells a later put which versions its caller
-   * has seen. A read without a peer gets those versions from `seenEarly`. That function has one
-   * special case, for a value with an expiry that is gone: the context then names only the marker
-   * of that value's creation. By that, the peer knows that a put with this context creates a new
-   * value, and does not renew the old one.
+   * has seen. A read without a peer gets those versions from `seenEarly`.
    */
   #result(key: Uint8Array, record: WholeRecord): GetResult {
     return getResult({ record, from: 'kept', replied: [], r: 0, n: 0 }, this.#writers, () =>

@@ -253,7 +253,9 @@ export class Batches {
     if ('context' in batchKey)
       return roundOf(openContext(run.seal, batchKey.key, batchKey.context), [])
     const found = reading as Reading
-    // If too few owners have answered, a put goes on without them, and `readResult` would throw.
+    // The status `'quorum'` means that too few owners have answered, for which `readResult` throws.
+    // Unless the key must always wait for the owners, its write goes on with what was read, so
+    // `resultOf` builds the result without that check.
     const goesOnWithoutQuorum = batchKey.waitPolicy !== 'always' && found.status === 'quorum'
     const { siblings } = goesOnWithoutQuorum
       ? resultOf(run, batchKey.key, found)
@@ -264,6 +266,7 @@ export class Batches {
   #writeOf(key: Uint8Array, planned: PlannedWrite): Write {
     const { value, seen, expiresAtMs } = planned
     const isDelete = value === undefined
+    // The last argument is `isUpdate`: a batch's writes count as plain puts and deletes.
     if (isDelete) return plannedAsWrite(key, planned, false)
     const seenByPut = seenForPut(this.#dependencies.run, seen, expiresAtMs)
     return plannedAsWrite(key, { ...planned, seen: seenByPut }, false)

@@ -6,7 +6,7 @@
  *
  * The gateway vouches for who the client is, and this peer checks the client's access token
  * (*ticket*). Only a durable member is trusted as a gateway, and it may speak only for clients.
- * Such a member may write every key anyway, so speaking for a client would gain them nothing.
+ * Such a member may write every key anyway, so it would gain nothing by posing as a client.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
