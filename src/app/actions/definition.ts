@@ -45,7 +45,10 @@ export interface Deciding {
    * by years, and a modified client can choose it.
    */
   readonly sentAt: number
-  /** Options for a `get` or `entries` that sees the steps of all answered actions. */
+  /**
+   * Options for a `get` or `entries` that reads from a majority of the owners. Such a read sees
+   * what `apply` has written for all actions that have been answered.
+   */
   readonly strict: { readonly r: number; readonly sloppy: false }
   /**
    * Asks for something that only one action may have, and resolves to false if another has it. An
@@ -56,18 +59,23 @@ export interface Deciding {
    */
   claim(name: string): Promise<boolean>
   /**
-   * Frees the claim that the action with the id `holderId` holds, if this action is accepted, and
-   * after its steps. Resolves to false if that action does not hold it, or another releases it.
+   * Frees a claim of an earlier action, whose id is `holderId`. The claim becomes free only if the
+   * present action is accepted, and only after its `apply` has run. Resolves to false if the
+   * earlier action does not hold the claim, or if another action releases it.
    *
-   * So let a booking store the `id` of its action. If Ada cancels on two devices at once, only one
-   * `release` gets true. Refuse the other cancellation, or it could erase the next user's booking.
+   * For example, let a booking store the `id` of the action that has claimed its seat, and pass
+   * that id when you cancel. If Ada cancels on two devices at once, only one `release` gets true.
+   * Refuse the other cancellation, or it could erase the next user's booking.
    *
    * @example const cancel = (booking: { id: string }) => deciding.release('seat/12a', booking.id)
    */
   release(name: string, holderId: string): Promise<boolean>
 }
 
-/** What `apply` gets beside the plan. */
+/**
+ * What `apply` gets beside the plan. `apply` may run several times, so it makes each side effect as
+ * a *step*, which a later run can recognize.
+ */
 export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
   /**
    * A step that updates an entry once, however often `apply` runs. The sender's page reads the
@@ -84,16 +92,19 @@ export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'str
   ): Promise<void>
   /**
    * A step that calls another service. Once `work` has ended, its result is recorded, and a later
-   * run of `apply` gets that result without calling it. If that run uses something which could not
-   * be recorded, such as a method, it fails. The service can take `requestId` as its idempotency
-   * key. Each step of an action needs a name of its own. `work` must not call `step` or `update`.
+   * run of `apply` gets that result without calling `work`. The service can take `requestId` as its
+   * idempotency key. Each step of an action needs a name of its own. `work` must not call `step` or
+   * `update`.
    *
-   * Pass `{ readOnly: true }` for a step that changes nothing, such as a look-up. If the model
-   * rejects a later write, the action is then abandoned, and does not wait for an operator.
+   * Return plain data. Some parts of a result, such as its methods, cannot be recorded, and a later
+   * run fails if it uses them. Return no secret, because the result is kept for 60 days.
    *
-   * Return plain data, and no secret, because the result is kept for 60 days. Do not catch the
-   * failure of a `step` or an `update`, because all later steps of that run fail too. To go on
-   * without a step's effect, catch the error inside `work`.
+   * Pass `{ readOnly: true }` for a step that changes nothing, such as a look-up. Such a step does
+   * not make the action count as partly done. So if the model rejects a later write, the action can
+   * still be abandoned, and need not wait for an operator to finish it.
+   *
+   * Do not catch the failure of a `step` or an `update`, because all later steps of that run fail
+   * too. To go on without a step's effect, catch the error inside `work`.
    *
    * @example const number = await applying.step('receipt', ({ requestId }) => requestId.length)
    */

@@ -79,8 +79,9 @@ async function readStep(
   const range = {
     ...options,
     [bound]: start,
-    // With these bounds, a cached step says `isWhole` only if that holds together with the steps
-    // before it.
+    // `isWhole` says that no item is missing. A cache may have each step's items as of another
+    // moment, and lack what was added in between. So each step passes the bounds of the first one,
+    // and the cache judges `isWhole` for all steps so far.
     firstPage: { from: options.from, to: options.to },
     limit: itemsMax,
     bytesMax: stepBytes,

@@ -21,7 +21,10 @@ import { rolesIn } from './measure.ts'
  */
 const teamsCheckedMax = 32
 
-/** An app without the option `space` has no `counts`. */
+/**
+ * Returns the `TeamQuotas` for the file handler. `counts` is `undefined` in an app without the
+ * option `space`, and no account then limits an upload.
+ */
 export function spacesOf(memberships: Memberships, counts: Counts | undefined): TeamQuotas {
   return {
     prepare: async group => {

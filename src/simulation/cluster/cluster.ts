@@ -561,7 +561,9 @@ export class Cluster {
     return this.peer(peer).storage.rows(prefixes.hint).length
   }
 
-  /** A peer that has left stops, as `leave()` of the store does. */
+  /**
+   * Records that a peer has left for good. `isHeard` says whether a member has acknowledged that.
+   */
   #depart(peer: PeerId, isHeard: boolean): void {
     this.departed.add(peer)
     if (!isHeard) this.unheard.add(peer)

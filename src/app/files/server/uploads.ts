@@ -134,8 +134,8 @@ export class Uploads {
         this.#append(file, storedOffset, body)
       )
         // Between requests, an upload keeps its reservation only if some of its bytes have arrived.
-        // This line also runs after a failure, when only the bytes of earlier requests are certain.
-        // The next line handles a success.
+        // After a failure, only the bytes of earlier requests are certain, so `finally` goes by
+        // those. After a success, the check of `reached` also counts the bytes of this request.
         .finally(() => usage.setExpiry(file.path, storedOffset > 0 ? reservationMs : expired))
       if (reached > 0) usage.setExpiry(file.path, reservationMs)
       return reached === file.bytes ? this.#markStored(file) : { isStored: false, offset: reached }

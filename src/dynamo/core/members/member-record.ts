@@ -170,10 +170,10 @@ export function isFirstRun({
 }
 
 /**
- * True for a transient client: it stores nothing, is not durable, and is in the first run of its
- * storage. It has no earlier records and nothing depends on it, so other peers leave it out of
- * their views. A device that has never owned a partition keeps the incarnation 0, and is transient
- * in its later runs too.
+ * True for a transient client, which other peers leave out of their views because nothing depends
+ * on it. It stores nothing, is not durable, and was in no view in an earlier run. That is so in two
+ * cases: this is the first run of its storage, or it is a device that has never finished settling.
+ * Such a device has the incarnation 0 in all its runs until then.
  */
 export function isTransientClient(member: UnsignedMember): boolean {
   const { weight, durable, status } = member

@@ -4,12 +4,14 @@
  *
  * First the server's member record names both placements. The serving ring goes by the `former`
  * one, and so stays as it was. The next ring goes by the new one. Meanwhile the *pending owners*,
- * which gain partitions in the next ring, receive the copies that they lack (their *gaps*). Then
- * the server drops the former placement from its record, and the two rings are the same again.
+ * which gain partitions in the next ring, receive the copies of those partitions. An owner has a
+ * *gap* until they have arrived. Then the server drops the former placement from its record, and
+ * the two rings are the same again.
  *
- * A new zone also moves partitions between other servers. So the server polls all pending owners,
- * and gives up its former placement when none of them is still receiving. To give it up too early
- * is safe, but slow: reads then wait for the owners that have gaps.
+ * The server cannot tell by itself when the first phase is over, because a new zone also moves
+ * partitions between other servers. So it polls all pending owners, and drops its former placement
+ * when none of them is still receiving. To drop it too early is safe, but slow: reads then wait for
+ * the owners that have gaps.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Placement } from '../../core/members/former-placement.ts'
@@ -46,10 +48,11 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     if (record === undefined) return
     this.isUnderWay = true
     if (!isSame(record, wanted)) {
-      // This server may still have gaps from its restart, which get time to close first. A donor
-      // closes all of this server's gaps with one message, once it has sent all that it has for
-      // this server. If the move began now, that message would wait for the move's copies too, and
-      // the restart's gaps would stay open for as long as the move takes.
+      // Gaps are not stored, so a server that restarts during a ring change assumes a gap in each
+      // of its partitions. Those gaps get time to close before the placement changes. The reason is
+      // that a donor closes all of this server's gaps with one message, once it has sent all that
+      // it has for this server. If the change began now, that message would wait for the newly
+      // gained partitions too, and the old gaps would stay open for the whole change.
       const untilMs = this.nowMs + (record.former === undefined ? placementMs.restart : 0)
       while (!gaps.isEmpty && this.nowMs < untilMs) yield* this.io.sleep(placementMs.poll)
       const former = record.former ?? { weight: record.weight, zone: record.zone }
@@ -79,6 +82,8 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     const pending = this.#pendingOwners()
     if (pending.length === 0) return true
     const areFilled = yield* all(pending, owner => this.#isFilledAt(owner, rings))
+    // An unreachable owner counts as filled. If this server reaches nobody, all other owners would
+    // count so, although none has answered. So it waits until it is in contact again.
     const isCutOff = others.length > 0 && !others.some(peer => routing.isReachable(peer))
     return !isCutOff && areFilled.every(Boolean) && this.#isFilledHere(rings)
   }

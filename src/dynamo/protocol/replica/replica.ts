@@ -93,7 +93,7 @@ class Slot {
   }
 }
 
-/** One in this many rows that are loaded for a peer's read is cached. */
+/** One in this many rows that are loaded for a peer's read counts as worth caching. */
 const cachedLoadInterval = 8
 /** Up to this many rows, the cache keeps every row. */
 const allCachedRowsMax = 32
@@ -151,7 +151,10 @@ export class Replica extends Machine<ReplicaDependencies> {
    * parts.
    */
   readonly partBytesMax: number
-  /** Rows that go into every batch. */
+  /**
+   * Further operations for every batch. Just after a ring change, `../handoff/transfer.ts` puts the
+   * deletion of the settled ring's digest here, until that deletion is durable.
+   */
   alsoWritten: readonly BatchOperation[] = []
   readonly disk: DiskWait = new DiskWait()
   readonly #slots = new InFlightMap<string, Slot>()
@@ -159,11 +162,14 @@ export class Replica extends Machine<ReplicaDependencies> {
   readonly #evictable = new Set<Slot>()
   /** Work that waits for storage, by the peer that asked for it. */
   readonly #work = new FairShare<PeerId>()
-  /** The slots whose next operation has returned `'wait'`. `resume` runs them again. */
+  /**
+   * The slots whose next operation has returned `'wait'`, because it cannot decide yet. It may need
+   * the key's grave, for example, which is still being read. `resume` runs these slots again.
+   */
   readonly #stalled = new Set<Slot>()
   readonly #emit = (write: RowWrite): void => this.io.emit(write)
   #cachedBytes = 0
-  /** Counts the loads for a peer's reads, of which every eighth is kept in the cache. */
+  /** Counts the loads for a peer's reads, of which every eighth counts as worth caching. */
   #peerLoads = 0
   /** Counts the rows that were not worth caching, of which `#markUsed` may keep every fourth. */
   #unwantedRows = 0
@@ -293,8 +299,8 @@ export class Replica extends Machine<ReplicaDependencies> {
     // truth, so an index row that disagrees is written again.
     if (!this.dependencies.index.matches(slot.key, slot.row, slot.place) || isLost)
       slot.waiting = appended(slot.waiting, rewriteIndex)
-    // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot
-    // key soon is.
+    // Keys that are read once must not push out the rows in use. So only one in eight loads for a
+    // peer's read counts as worth caching. A key that is read often soon has such a load.
     const isReadByPeer = slot.readings[0]?.from !== undefined
     const isWorthCaching = !isReadByPeer || ++this.#peerLoads % cachedLoadInterval === 0
     this.#releaseWork(slot.readings)
@@ -553,7 +559,7 @@ export class Replica extends Machine<ReplicaDependencies> {
 
   /**
    * Marks an idle row as the most recently used. A row that is not `isWorthCaching` leaves the
-   * cache at once, except that one in four stays while the cache is less than half full.
+   * cache at once, unless `#keepsUnwantedRow` makes an exception for it.
    */
   #markUsed(slot: Slot, isWorthCaching = true): void {
     if (slot.isEvictable) this.#evictable.delete(slot)
@@ -564,10 +570,12 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * True if a row that is not worth caching may stay all the same. Most such rows must go even
-   * while the cache has space, because of V8's pretenuring: it watches how long the first few
-   * hundred rows live. If most of those stayed, it would allocate all rows in the old generation,
-   * which costs a stream of puts a tenth of its rate.
+   * True if a row that is not worth caching may stay all the same. In a nearly empty cache, every
+   * such row stays. Beyond that, one in four stays, until the cache is half full.
+   *
+   * The other three go although there is space, because of V8's pretenuring. V8 watches how long
+   * the first few hundred rows live. If most of those stayed, V8 would allocate all rows in the old
+   * generation, which costs a stream of puts a tenth of its rate.
    */
   #keepsUnwantedRow(): boolean {
     const isFourth = ++this.#unwantedRows % 4 === 0
@@ -575,8 +583,9 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * Shrinks a full cache by a sixteenth at a time, because a set finds its oldest entry more slowly
-   * after each deletion. It must not run during an operation, which may be about to change a row.
+   * Shrinks a full cache. It evicts a sixteenth at a time, because a `Set` finds its oldest entry
+   * more slowly after each deletion. Do not call this while an operation is applied, because it
+   * could evict the row that the operation is about to change.
    */
   #trim(): void {
     const isWithin = (share: number): boolean =>

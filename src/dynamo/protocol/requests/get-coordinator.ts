@@ -51,9 +51,10 @@ const valuesMs = { reading: 2000, pause: 200 } as const
 const timeoutShare = 0.8
 
 /**
- * Returns the most bytes of values in a first reply, as a share of the largest message part. By
- * default that is 32 KiB, so that no quorum waits for a slow link. Even a digest includes values up
- * to 256 bytes, which cost next to nothing.
+ * Returns the most bytes of values that a replica sends in its first reply. With more, it sends
+ * only their sizes, so that no quorum waits for a large reply on a slow link. By default the limit
+ * is 32 KiB. A peer that was asked for a digest has a limit too, of 256 bytes: values that small
+ * cost next to nothing, so it sends them all the same.
  */
 export function firstReplyBytesMax(partBytesMax: number, isDigest: boolean): number {
   return partBytesMax / (isDigest ? 4096 : 32)
@@ -87,6 +88,9 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
 
   protected request(id: number, peer: PeerId): Message {
     const { key, known } = this.asked
+    // The hash of `known` lets a peer with the same record leave out its values. The last argument
+    // asks for a digest. It is true for all owners but the one that is to send the values, and
+    // false for a fallback.
     return fetchOf(
       id,
       key,
@@ -266,8 +270,11 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   /**
-   * The first sibling of the answer whose value has not come. A sibling that no peer holds any more
-   * is left out.
+   * Returns the first sibling of the answer whose value has not come.
+   *
+   * Such a sibling may have no holder any more. Say that Ben's digest has listed it, but the key is
+   * overwritten before he is asked for the value, so that his second reply lacks it. Nobody could
+   * then send that value, so the record is merged anew from the latest replies.
    */
   #firstMissing(): Dot | undefined {
     if (isWhole(this.#merged)) return undefined

@@ -1,23 +1,27 @@
 /**
  * Follows a group's rosters to its newest invite link, and commits new rosters.
  *
- * To remove somebody, the owner replaces the link, and announces the new one in a signed *roster*
- * (`../formats/roster.ts`). There is one rule: a device leaves its link only for a roster that the
- * owner of that link has signed, and that names the link as replaced. An older roster cannot name a
- * newer link, so a relay that is restored from a backup cannot lead a device back.
+ * To remove Cy, the owner Ada replaces the link, and announces the new one in a signed *roster*
+ * (`../formats/roster.ts`). The roster has the new link once for each person who stays, *sealed*
+ * (encrypted) for that person's key. Ben unseals his copy and moves to that link. Cy finds none.
  *
- * Each relay stores the rosters in a compare-and-swap *register*, which is named after their
- * `signer` (`../formats/register.ts`). A *reading* is one relay's answer: `names` are the
- * register's segments, and `document` is the newest roster, unless the device has read it before
- * (`isSeen`).
+ * There is one rule: a device leaves its link only for a roster that the owner of that link has
+ * signed, and that names the link as replaced. An older roster cannot name a newer link, so a relay
+ * that is restored from a backup cannot lead a device back.
+ *
+ * `signer` is the id of the key that signs the rosters. In format 1 that is the key of the group's
+ * one owner. A roster of format 2 gives each person a role, and its owners share a signing key. An
+ * *amendment* adds people or invitations to such a roster, and keeps its link.
+ *
+ * Each relay stores a signer's rosters in a *register* (`../formats/register.ts`). That is a list
+ * of signed files (*segments*) with one roster each, to which an owner appends by compare-and-swap.
+ * A *reading* is one relay's answer. Its `names` list the segments, and its `document` is the
+ * newest roster. If the device has read that roster before, the reading has `isSeen` instead.
  *
  * Any device puts back the rosters that a relay has lost (`roster-log.ts`). An owner's device can
- * do more: it signs her roster again, and merges rosters that have forked.
- *
- * Two rosters have *forked* if neither replaces the other's link. That happens when a relay loses
- * the roster of Ada's phone, and her laptop, which has never seen it, then signs another. A roster
- * of format 2 gives each person a role, and its owners sign with a key that they share. An
- * *amendment* adds people or invitations to such a roster, and keeps its link.
+ * do more: it signs her roster again, and merges rosters that have *forked*, which means that
+ * neither replaces the other's link. That happens when a relay loses the roster of Ada's phone, and
+ * her laptop, which has never seen it, then signs another.
  */
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import {
@@ -131,9 +135,9 @@ async function followOrRepair(
   const announcing = known ?? rosters.find(each => each.link === link)
   const roster = announcing && rosters.reduce(withAmendments, announcing)
   const learned = roster === known ? {} : { roster, ...(!known && { signer }) }
-  // A roster of format 2 may reveal that this person is an owner, and then has the owners' signing
-  // key for her. The registers were opened without that key, and cannot be written. So she stores
-  // the roster and reads again, in order to repair them.
+  // The roster that was just learned may make this person an owner, and then has the owners'
+  // signing key for her. She needs that key to repair a relay, but the `register` of each reading
+  // was made before she had it. So she stores the roster, and the caller reads again.
   if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
     await updateGroup(host, group, latest => withLinkState(latest, learned))
     return undefined
@@ -343,7 +347,8 @@ async function markSeen(
   const seen = readings.flatMap(({ names }) => names.slice(-1))
   if (seen.every(name => link.seen.includes(name))) return
   const withSeen = (latest: KnownGroup): KnownGroup => {
-    // A key that has arrived meanwhile may open the roster, which must then be read again.
+    // This person's keys may have changed during the check. The roster may have a link that is
+    // sealed for a new key, so it is not marked as seen, and the next check reads it again.
     const hasNewKey = !hasSameJsonText(idsIn(membershipOf(latest)), idsIn(membershipOf(group)))
     return hasNewKey ? latest : withLinkState(latest, { ...learned, seen })
   }

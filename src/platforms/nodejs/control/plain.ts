@@ -1,6 +1,7 @@
 /**
  * Converts a peer's results and options to plain JSON and back, for the control socket
- * (`server.ts`). Bytes become base64url, and an absent value is `null` or left out.
+ * (`server.ts`). Bytes become base64url, and an absent value is `null` or left out. Stored values
+ * travel in a *frame* instead, which is a JSON *head* followed by raw bytes (`frame.ts`).
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'

@@ -40,8 +40,8 @@ type ReadCall = Parameters<RingPeer['reads']['start']>[1]
 type Failed = (error: StoreError) => void
 
 /**
- * How long to wait for a server to flush its backup. A server answers sooner, since it waits only
- * `streamWaitMs` for its bucket. A client does not have that constant.
+ * How long to wait for a server to flush its backup. This is a second longer than the server itself
+ * waits for its bucket (`streamWaitMs`), so that its answer can arrive in time.
  */
 const backupFlushMs = 6000
 
@@ -211,7 +211,10 @@ export class Protocol {
     return ownersOf(this.#peer, key)
   }
 
-  /** The owners that count for a default quorum. */
+  /**
+   * The owners that a call with the default R or W may have to wait for. Closed tabs, for example,
+   * are left out while a server is reachable. `counted-peers.ts` has all the rules.
+   */
   countedOwners(key: Uint8Array): readonly PeerId[] {
     return countedOwners(this.#peer, key)
   }
@@ -253,8 +256,10 @@ export class Protocol {
   }
 
   /**
-   * The connected servers that can coordinate puts of this key in the order in which they are sent.
-   * Those with a direct connection come before those behind a gateway. Servers that this peer
+   * The connected servers that own this key, and can coordinate its puts. The outbox picks one of
+   * them when it sends several writes without waiting, and that server keeps the writes in order.
+   *
+   * Servers with a direct connection come before those behind a gateway. Servers that this peer
    * avoids for being slow are left out, unless there are no others.
    */
   orderingCoordinators(key: Uint8Array): readonly PeerId[] {
@@ -268,7 +273,10 @@ export class Protocol {
     return quick.length > 0 ? quick : able
   }
 
-  /** W for a put that need not meet `w` exactly. */
+  /**
+   * Returns the number of acknowledgements that a put waits for, if its caller does not insist on
+   * `w`. That is `w`, or less if the ring has too few members that can be expected to answer.
+   */
   writeQuorum(key: Uint8Array, w: number): number {
     return writeQuorum(this.#peer, key, w)
   }
@@ -431,8 +439,9 @@ export class Protocol {
   }
 
   /**
-   * The last write of a run. It saves the id under which this run's writes appear in vector clocks,
-   * so that the next run can go on with that id.
+   * Returns the last write of a run. It saves the *minting id*, under which this run's writes
+   * appear in vector clocks, so that the next run can go on with that id. A client has no such id,
+   * so its last write only deletes any saved one (`takeMintingId`).
    */
   mintingIdRow(): StorageOperation {
     return this.#peer.member?.mintingIdRow(this.#startedWallMs) ?? takeMintingId

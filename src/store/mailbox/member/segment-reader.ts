@@ -62,7 +62,7 @@ export class SegmentReader<Entry> {
     this.#decode = decode
   }
 
-  /** Begins to fetch the first of these segments. */
+  /** Begins to fetch these segments in their order, as many as `readAheadMax` allows. */
   readAhead(names: readonly string[]): void {
     let bytes = 0
     for (const name of names.slice(0, readAheadMax.segments)) {

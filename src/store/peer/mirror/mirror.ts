@@ -105,7 +105,8 @@ export class Mirror {
     this.#limit = reader.limit
     const { first } = this.subject
     // `first` holds the rows with which a server has rendered the page. They are shown until the
-    // first patch arrives.
+    // first patch arrives. `isAlone` is false once they have been merged with this device's copy.
+    // The user may then have seen newer values, so a new mirror does not begin with those rows.
     if (first?.isAlone === true) {
       for (const item of first.items) this.#put(item)
       this.state = first.state
@@ -123,9 +124,9 @@ export class Mirror {
       else if (reader.limit === this.#limit)
         this.#resize([...this.readers].reduce((most, { limit }) => Math.max(most, limit), 1))
     }
-    // When a limit changes, a UI framework unsubscribes from the old live value just before it
-    // subscribes to the new one. The mirror waits a microtask for that, or the list would be
-    // emptied and loaded again.
+    // A reader that `showsEdits` is a live value. When a limit changes, a UI framework unsubscribes
+    // from the old live value just before it subscribes to the new one. The mirror waits a
+    // microtask for that, or the list would be emptied and loaded again.
     if (reader.showsEdits) void Promise.resolve().then(shrink)
     else shrink()
   }
@@ -178,7 +179,9 @@ export class Mirror {
     )) {
       if (signal.aborted) return
       slice ??= new TimeSlice(clock)
-      // If the running peer knows nothing of the range, the items from an earlier leader go too.
+      // A first patch begins a listing, which replaces all items. So does a patch that says that
+      // the running peer has nothing of the range. That removes any items that an earlier leader
+      // has sent.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
       // The first patch counts as a whole time slice, because the peer has just read its items from
       // the storage, perhaps on this thread.

@@ -1,21 +1,25 @@
 /**
- * Forwards a tab's calls to the *leader*, the tab that runs the peer, with failover. If the leader
- * goes, the next one gets the unanswered calls again. For most calls, sending the same input again
- * is enough (`forwardPlainCall`). This file also has a handler for each of the others: a write must
- * count once, a listing must resume where it was, and a read may be answered *early*, straight from
- * the database, before any tab leads.
+ * Forwards a tab's calls to the *leader*, the tab that runs the peer, with failover.
+ * `tab.calls.run` sends a call, and keeps it open until some leader has answered it. If Ada closes
+ * the leading tab, the next leader gets the open calls again. Each sending of a call is an
+ * *attempt*.
  *
- * Each handler takes the `caller` and then the call's input. `caller.back` is the callback by which
- * the leader asks the calling tab something, or hands it an item. `tab.calls.run` keeps a call open
- * until some leader has answered it. An *attempt* is the sending of a call to one leader, and the
- * option `attempt` gives the `back` for it. `pulled` turns items that are pushed through `back`
- * into an async iterable.
+ * For most calls, sending the same input again is enough (`forwardPlainCall`). The rest have a
+ * handler here, which takes the `caller` and then the call's input:
  *
- * `numbers.during` gives a write the sequence number by which a leader deduplicates it.
- * `tab.direct` is set only while this tab is the leader itself. The engine's start is normally
- * delayed until the page has drawn, and `tab.headStart.end()` ends that delay. `tab.isEarly` says
- * that reads may still be answered early. `tab.unawaited` reports the failure of a call that nobody
- * awaits.
+ * - `reads`: a watch or a listing must go on where it was. A read may also be answered *early*,
+ *   straight from the database, before any tab leads.
+ * - `writes`: a write must count once, however many leaders get it.
+ * - `others`: these calls also concern the calling tab itself.
+ *
+ * During a call, the leader may ask the calling tab a question, or hand it an item, through the
+ * callback `caller.back`. The option `attempt` of `tab.calls.run` is called for each attempt, and
+ * returns the callback for that attempt. `pulled` turns the items that are pushed through such a
+ * callback into an async iterable.
+ *
+ * A call that nobody awaits is wrapped in `tab.unawaited`, which reports its failure. The engine's
+ * start is normally delayed until the page has drawn. A call that cannot wait ends that delay with
+ * `tab.headStart.end()`.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
@@ -167,6 +171,8 @@ function reads(tab: Tab): SpecialCalls {
           await untilAborted([signal], async () => consumed)
           consumed = push(earlyPatch)
         }
+        // `showsWrites` makes a new leader get this watch only after the writes that are sent
+        // again. Otherwise its first result could lack an edit that is on the screen already.
         await follow({ signal, attempt, showsWrites: true })
       } catch (error) {
         // A watch ends when its peer stops.
@@ -241,6 +247,17 @@ const codesOfTabFailures: readonly string[] = ['ERR_OVERLOADED', 'ERR_NO_TAB', '
 
 const ignore = async (): Promise<void> => undefined
 
+/**
+ * The handlers of writes. `numbers.during` gives each call a sequence number, by which a leader
+ * recognizes a call that has been executed already.
+ *
+ * The second argument of `during` is true if the call *overwrites* whatever this tab has written to
+ * the key before, as a delete with `force` does. Once such a call has been executed, a leader skips
+ * any earlier write of that key that is sent again.
+ *
+ * The option `requestId` of `tab.calls.run` marks a call as a write. If the call fails after an
+ * unanswered attempt, its error says that the write may have happened, and names that id.
+ */
 function writes(tab: Tab): SpecialCalls {
   const updates = new CarriedUpdates(tab)
   const numbers = new WriteNumbers(tab.id)
@@ -266,6 +283,8 @@ function writes(tab: Tab): SpecialCalls {
   ): Promise<Result> => {
     // The write is lost if the page is closed before the engine has it, so the engine starts now.
     tab.headStart.end()
+    // `tab.direct` is set only while this tab is the leader. Its own engine then has the write, so
+    // this tab holds the state `'saving'` only if it becomes a follower before the answer.
     const release =
       tab.direct === undefined
         ? tab.sync.hold('saving', scopes ?? scopesOf(scope))
@@ -309,10 +328,8 @@ function writes(tab: Tab): SpecialCalls {
     },
     update: ({ back }, key, waitPolicy, request, shown) => {
       const shownWithId = shown && { ...shown, requestId: requestIdOf(request) }
-      // An edit that is on the screen was made to the result of this tab's earlier edits, and so
-      // contains them. So it counts as overwriting the key, which the second argument of `during`
-      // says. Once a leader has executed this edit, that leader skips any earlier call for the key
-      // that is sent again (`README.md`).
+      // `shown` is set for an edit that is on the screen already. That edit was made to the result
+      // of this tab's earlier edits, and contains them. So it counts as overwriting the key.
       const updating = numbers.during(request, shown !== undefined, asked =>
         updates.carry(back, key, waitPolicy, request, asked, shownWithId)
       )
@@ -334,8 +351,8 @@ function writes(tab: Tab): SpecialCalls {
           ...waitOf(request),
           commitMs: commitAllowanceMs(keys.length),
           attempt: () => answer,
-          // `''` says that the call may have made many writes, and `undefined` that it has made
-          // none.
+          // A batch has no single id, so `''` stands for its writes. Until a leader has asked for
+          // the first portion, nothing can have been written, which `undefined` says.
           requestId: () => (answers.size > 0 ? '' : undefined),
           beforeResending
         })
