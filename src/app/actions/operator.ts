@@ -95,7 +95,8 @@ export function operateActions(peer: OperatedPeer): ActionsOperator {
         'ERR_NOT_FOUND',
         `No stuck action has the id ${JSON.stringify(id)}. It may have got its answer just now.`
       )
-    // A modified client can choose the id of somebody else's action.
+    // A client chooses the ids of its actions, so Ben's modified client can reuse the id of Ada's
+    // action. An order that is meant for his action must not reach hers too.
     if (new Set(matching.map(([, record]) => record.user)).size > 1)
       throw new StoreError('ERR_OPTIONS', 'Several users have an action of this id. Name the user.')
     for (const [action] of matching) await set([stuckList, orderItem(action, order)], order)

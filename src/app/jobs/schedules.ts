@@ -65,7 +65,7 @@ export class Schedule {
     return this.after(nowMs) - dependencies.nowMs()
   }
 
-  /** No run before `untilMs` will be made up. */
+  /** Moves the checkpoint to `untilMs`, so that no run that was missed before then is caught up. */
   async skipUntil({ peer, signal }: ProposerDependencies, untilMs: number): Promise<void> {
     const { read, write } = majorityOf(peer)
     const checkpoint: Checkpoint = { schedule: this.#text, untilMs }

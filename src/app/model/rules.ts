@@ -263,8 +263,9 @@ export function sharedAccesses(rules: CheckedRules, first: string, second: strin
 }
 
 /**
- * True if a change from the role `before` to the role `after` may take a right away. Limits cannot
- * be compared, so another role that has limits counts as a loss.
+ * True if a change from the role `before` to the role `after` may take a right away. The limits of
+ * two roles cannot be compared. So if the new role has limits on a collection that the old role
+ * could access, the change counts as a loss.
  */
 export function losesAccess(rules: CheckedRules, before: string, after: string): boolean {
   const accessesAfter = accessesOfRole(rules, after)

@@ -69,8 +69,8 @@ export class NodeServers {
   }
 
   /**
-   * Called for each response of any server in this process. If it is one of the handler's, its
-   * server is intercepted from now on.
+   * Called for each response of any server in this process. If the response answers a request that
+   * `findServerOf` has noted, the server that sent it is intercepted from now on.
    */
   readonly #onResponseFinished = (message: unknown): void => {
     const { request, server } = message as { request: IncomingMessage; server: Server }
@@ -121,7 +121,8 @@ export class NodeServers {
     const close = server.close.bind(server)
     const restoreKeepAlive = this.#handlers.isBehindBalancer ? extendKeepAlive(server) : undefined
     server.close = callback => {
-      // With the long keep-alive, a connection that is busy now would hold the server open for
+      // Behind a load balancer, `extendKeepAlive` has made the server keep idle connections longer.
+      // That is undone here, or a connection that is busy now would hold the server open for
       // minutes.
       restoreKeepAlive?.()
       const isOfFramework = this.#frameworkServers.delete(server)

@@ -1,4 +1,8 @@
-/** The public types of `dynamesh/groups/history`. A *line* is a signed record that has been verified. */
+/**
+ * The public types of `dynamesh/groups/history`. A *record* says who has changed an entry, when,
+ * and from what to what, and is signed by that person. It has nothing to do with a replica's record
+ * of a key. A *line* is a record as the app reads it, after its signature was verified.
+ */
 import type { DataTypeCollection, Known } from '../../store/api/collections.ts'
 import type { Live } from '../../store/support/live.ts'
 
@@ -16,10 +20,10 @@ export interface GroupHistoryCalls {
    * (`of`), and a peer of `groups.open`. It is cheap, so a component may call it in each render.
    * Throws `ERR_OPTIONS`.
    *
-   * A record is stored when its call resolves. Typing in one field leaves one record, after a pause
-   * of two seconds or when the page is hidden. A write that changes nothing leaves none, and
-   * neither does `acceptEdits` or a page without `keep`. Each list of `in` has a history of its
-   * own.
+   * When a write resolves, its record is stored too. Typing in one field leaves one record, after a
+   * pause of two seconds or when the page is hidden. A write that changes nothing leaves no record.
+   * Neither does `acceptEdits`, or a write to a collection that was not passed to `keep`. Each list
+   * that `in` returns has a history of its own.
    *
    * An edit shows at once, and never fails because of its record. If the page closes before the
    * call has resolved, or in a burst of typing, the edit can stay without a record.
@@ -121,10 +125,11 @@ export interface SignedHistory<Value> {
    */
   liveBin(options?: BinOptions): Live<LiveLines<Value>>
   /**
-   * Brings back what was before a line: its fields, or the deleted entry. For an added entry that is
-   * a delete. The restore has a line of its own, and counts once if two people make it. It resolves
-   * to false if all is as before already. It fails like a write, and with `ERR_CONFLICT` if the line
-   * lacks its values, or if the entry of an edit is deleted.
+   * Undoes the change of a line: it sets the edited fields back, brings a deleted entry back, or
+   * deletes an added entry. The restore has a line of its own. If Ada and Ben both restore the same
+   * line, it takes effect only once. It resolves to false if there is nothing to undo. It fails
+   * like a write, and with `ERR_CONFLICT` if the line lacks its values, or if it is the line of an
+   * edit and the entry has been deleted since.
    *
    * A deleted entry comes back upgraded, and without its expiry. A line whose record has expired
    * fails with `ERR_CONFLICT` too.
@@ -133,8 +138,9 @@ export interface SignedHistory<Value> {
    */
   restore(line: SignedLine<Value>): Promise<boolean>
   /**
-   * Names the fields of an entry whose present value no record states. A value without fields has
-   * the one name `''`. This accuses nobody: a merge, a move and an expired record cause it too.
+   * Names the fields of an entry whose present value appears in no signed record. A value without
+   * fields has the one name `''`. Such a field is no proof of tampering: its value may be a merge
+   * of two people's edits, the entry may have been moved, or the record may have expired.
    *
    * @example const fields = await groups.history.keep(items).history.unconfirmed('milk')
    */

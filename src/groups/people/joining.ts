@@ -36,7 +36,10 @@ import {
 import { attemptsMax } from './formats/register.ts'
 import { linkIdOf, peopleIn } from './formats/roster.ts'
 
-/** True while this device cannot tell that its person would stay if the link changed. */
+/**
+ * True while this device's person might be left out if the owner replaced the link now, because the
+ * owner may not know of her yet.
+ */
 export function isJoining(group: KnownGroup): boolean {
   const { keys, link } = membershipOf(group)
   // `isAwaited` means that this device's person has accepted an invitation just as the link
@@ -47,10 +50,12 @@ export function isJoining(group: KnownGroup): boolean {
   const listed = peopleIn(rosterOf(group))
   if (keys.some(({ id }) => listed.includes(id))) return false
   if (link.card !== undefined) return link.card === 'unsent'
-  // `link.card` says whether the card has reached a mailbox, and `link.announced` that the device
-  // has written one. Here `link.card` is not set. If no card is written yet, the person is joining.
-  // If one is written, then she was not joining when it was, or release 0.9.0 wrote it. In both
-  // cases she does not count as joining, and the card is sent like any other edit.
+  // `link.announced` is set once the device has written a card. If the person is joining at that
+  // moment, `link.card` is set to `'unsent'` with it, and becomes `'sent'` when a mailbox has the
+  // card. Here `link.card` is not set, which leaves two cases:
+  // - No card is written yet, so she is joining.
+  // - A card was written while she was not joining, or by release 0.9.0. She does not count as
+  //   joining, and that card is sent like any other edit.
   return link.announced === undefined
 }
 
@@ -111,7 +116,8 @@ export async function sendEarlyCard(
   const key = keyBytes([directoryList, `${cardItemOf(card)} ${toHex(environment.randomBytes(4))}`])
   const text = JSON.stringify((await host.signedCards?.sign(group, card)) ?? card)
   try {
-    // A segment signs the mailbox's listing as it was read, so each attempt builds a new segment.
+    // A segment signs the names of the segments before it. Another member may have appended one
+    // since the last attempt, so each attempt reads the mailbox again and builds a new segment.
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const segment = await loneSegment(writer, key, utf8(text))
       if (segment === undefined || !isNeededBy(await groupWithId(host, group.id))) return

@@ -59,7 +59,8 @@ export interface ConflictReviewOptions extends Pick<SearchOptions<unknown>, 'ver
 
 /**
  * The fields of a collection that have several values, each with the calls that decide it. That
- * includes fields of `multiValue`. A choice ends no value that the screen has not shown.
+ * includes fields of `multiValue`. A choice discards only values that the screen has shown. If a
+ * further value arrives meanwhile, the field stays in conflict.
  *
  * @example const { fields, count, failure } = useConflictReview(items)
  */

@@ -54,8 +54,9 @@ export interface NetworkQuality {
   /** Longest time until an end notices that the other end is gone. */
   readonly detectionMs: number
   /**
-   * How gossip spreads: at once to all connections, which is the same where everybody is connected,
-   * or as gossipsub does it.
+   * How gossip spreads. With `'flood'`, the publisher sends it to all its connections, and nobody
+   * passes it on, which is enough where all peers are connected to each other. With `'mesh'`, peers
+   * pass it on as gossipsub does.
    */
   readonly gossip: 'flood' | 'mesh'
   /**

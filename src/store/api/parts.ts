@@ -61,7 +61,8 @@ export interface DevicePart {
   readonly work: Live<PartWork>
   /**
    * Resolves when the work that the part has now is sent, refused or in the outbox, or when the
-   * signal aborts. An action is stored meanwhile, and is sent only then.
+   * signal aborts. An action that waits for this part is stored on the device at once, but is sent
+   * to the server only after this call has resolved.
    *
    * @example await part.sent?.(AbortSignal.timeout(1000))
    */
@@ -117,8 +118,10 @@ export interface PartCalls {
   parts(): Live<readonly DevicePart[]>
   /**
    * Resolves when each write that is in the outbox now is on a server, or refused. That includes
-   * actions. It does not wait for later writes, so it also ends while the user goes on typing. The
-   * caller may be a part of your own, so for an action that waits for such a part, it waits only
+   * actions. It does not wait for later writes, so it also ends while the user goes on typing.
+   *
+   * An action may be waiting for a part of your own. If that part called `sent`, each would wait
+   * for the other for ever. So once only such actions are left, `sent` waits for them for at most
    * five seconds of being online.
    *
    * With `replicas: 'all'`, it waits until an always-on copy has all earlier writes of this device.

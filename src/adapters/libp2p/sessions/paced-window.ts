@@ -2,9 +2,9 @@
  * The congestion window of a *lane*, which is one stream to a peer (`lane.ts`), between two
  * members, either of which may be a phone. The window is the number of bytes that may be in flight.
  *
- * The usual window (`send-window.ts`) is too large for that. Say that Ada sends to ten peers over
- * an uplink of 64 kbit/s. Ten windows of 64 KiB put 80 seconds of data in front of it. Its buffer
- * overflows, and WebRTC gives connections up.
+ * The usual window (`send-window.ts`) is too large for a phone's slow link. Say that Ada sends to
+ * ten peers over an uplink of 64 kbit/s. Ten windows of 64 KiB queue 80 seconds of data at that
+ * uplink. Its buffer overflows, and WebRTC gives connections up.
  *
  * So *paced* lanes divide one initial window among them. Each lane then keeps only as many bytes in
  * flight as it has delivered within its *target delay*, which is its round trip plus `queueMs`.
@@ -79,9 +79,13 @@ export class PacedWindow implements LaneWindow {
   }
 
   /**
-   * True if less than half a packet of the window is free. The receiver sends no credit for less
-   * than half a packet. If so few bytes in flight filled the smallest window, the lane would wait
-   * for a credit that never comes.
+   * True if less than half a packet of the window is free, because the free space is rounded to the
+   * nearest packet.
+   *
+   * Rounding down would stall the lane. The receiver sends a credit only once it has half a packet
+   * to acknowledge. Say that the window is one packet, and a few bytes are in flight. Less than a
+   * whole packet is then free, so the lane would wait for a credit that those few bytes never
+   * cause.
    */
   get isFull(): boolean {
     return this.#freePackets < 1
@@ -133,8 +137,8 @@ export class PacedWindow implements LaneWindow {
 
   onAcknowledged(nowMs: number, bytes: number): void {
     this.#acknowledgedBytes += bytes
-    // The write to time is the one with the last byte that this credit covers, since its arrival
-    // has caused the credit.
+    // The round trip is measured from the write that contains the last acknowledged byte, because
+    // that write's arrival has caused this credit. The writes before it are dropped.
     while ((this.#writes[0]?.endBytes ?? Infinity) < this.#acknowledgedBytes) this.#writes.shift()
     const [write] = this.#writes
     if (write !== undefined) this.#resize(nowMs, bytes, write)

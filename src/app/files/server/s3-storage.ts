@@ -49,10 +49,14 @@ const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
  * Keeps files in a bucket of S3, or of a server like it. A fixed key may have a `sessionToken`, but
  * such a key ends, so a server that stays up needs `credentials`.
  *
- * The server must know `If-None-Match`, so that no upload can replace a file. Uploads go straight
- * to the bucket, so no virus scanner on your server sees them. Only the URL of a file passes its
- * bytes through your server. Unlike `DYNAMESH_FILES`, this storage moves no files out of the app's
- * folder.
+ * The S3 server must support `If-None-Match`, so that no upload can replace a file.
+ *
+ * Devices upload straight to the bucket, so a virus scanner on your own server does not see the
+ * files. They also download from the bucket. The bytes pass through your server only when a file is
+ * requested by its URL.
+ *
+ * If the app already has uploads in its folder, this storage does not move them into the bucket.
+ * The variable `DYNAMESH_FILES` does.
  *
  * @example const storage = s3Storage({ bucketUrl: 'https://s3.example/files', accessKeyId: 'app', secretAccessKey: secret })
  */

@@ -11,8 +11,8 @@
  * most recently active ({@link truncated}; the paper truncates by wall time, section 4.4). The
  * event of a current sibling is never forgotten. Forgetting another event turns "seen" into "not
  * seen". That loses no write, but a replica that still holds the superseded value may bring it back
- * as a sibling. A replica never takes its next counter from a context, which may have forgotten its
- * last one, because a dot must never be reused.
+ * as a sibling. A context may also have forgotten a replica's own last write. So a replica never
+ * takes its next counter from a context, or it could give two writes the same dot.
  *
  * An event is named by a *dot*: its actor and a counter (`dot.ts`). An actor's *stamp* is the
  * logical time of its last activity, and decides only which actors are forgotten first.
@@ -225,5 +225,6 @@ export function withoutDots(context: CausalContext, dots: readonly Dot[]): Causa
   const kept = loose.filter(dot => !dots.some(other => compareDots(dot, other) === 0))
   for (const [actor, { counter }] of vector)
     if (counter === 0 && !kept.some(dot => dot.actor === actor)) vector.delete(actor)
+  // Adding the loose dots again restores the canonical form. The stamp 0 raises no actor's stamp.
   return withDots({ vector, loose: [] }, kept, 0)
 }

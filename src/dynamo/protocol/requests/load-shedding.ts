@@ -9,8 +9,8 @@
  * | state      | when                                  | a put is taken if the disk's backlog is |
  * | ---------- | ------------------------------------- | --------------------------------------- |
  * | free       | no write has waited for half a second | anything                                |
- * | backlogged | the oldest open write has             | shorter than the put's timeout          |
- * | overloaded | a backlog has just exceeded a timeout | shorter than a part of that timeout     |
+ * | backlogged | a write has waited for half a second  | shorter than the put's timeout          |
+ * | overloaded | a backlog has just exceeded a timeout | shorter than 60% of the put's timeout   |
  *
  * The second state lets a burst of writes be stored whole, if it fits into its timeout. But in a
  * lasting overload that rule would keep the backlog just at the timeout, where most writes narrowly
@@ -25,8 +25,10 @@ import type { DiskWait } from '../replica/disk-wait.ts'
 
 const backloggedMs = 500
 /**
- * A server is *recovering* for a while after a backlog has exceeded a timeout. Within that time, it
- * counts as *overloaded* until it has refused (*shed*) no write for a few seconds.
+ * A server is *recovering* for `recovering` milliseconds after its backlog has exceeded a timeout.
+ * It begins that time in the state *overloaded*, and leaves that state once it has refused (*shed*)
+ * no write for `overloaded` milliseconds. A further refusal while it is still recovering makes it
+ * overloaded again.
  */
 const durationMs = { overloaded: 5000, recovering: 30_000 } as const
 /**
@@ -42,8 +44,8 @@ const timeoutShares = { put: 0.6, copy: 0.85 } as const
  */
 const yieldMs = 2000
 /**
- * The pause after a batch of handoff, as a multiple of its time. So requests keep three quarters of
- * the disk's time.
+ * The pause after a batch of handoff, as a multiple of the time that the batch took. With the
+ * factor 3, handoff gets a quarter of the disk's time, and requests get the rest.
  */
 const rest = { factor: 3, msMax: 6000 } as const
 

@@ -118,9 +118,9 @@ class BrowserNotifications implements FeatureHooks {
   }
 
   /**
-   * Drops a waiting notice too, since a notice is no reason to keep a group that the user wants
-   * gone. The entry stays only while it has *withdrawals*, which are requests to unsubscribe that
-   * have yet to reach a relay.
+   * Unsubscribes, and drops a notice that is still unsent, since a notice is no reason to keep a
+   * group that the user wants gone. The entry stays only while it has *withdrawals*, which are
+   * requests to unsubscribe that have yet to reach a relay.
    */
   async forget({ id }: GroupRecord): Promise<void> {
     await this.#unsubscribe(id)
@@ -136,6 +136,8 @@ class BrowserNotifications implements FeatureHooks {
     const permission = hasPush() ? Notification.requestPermission() : undefined
     this.#lastCalledSubscribe.add(id)
     const record = recordWithId(await this.#dependencies.records.read(), id)
+    // Without an entry, the status is `'off'` unless this device cannot get the group's notices at
+    // all, as with a read-only link or after a removal.
     const isAllowed =
       (await permission) === 'granted' && stateOf(record, undefined).status === 'off'
     if (this.#lastCalledSubscribe.has(id) && isAllowed)

@@ -31,7 +31,7 @@ export interface StoredEdit {
   readonly key?: string | undefined
   /** The value, in base64url. A delete has none. */
   readonly value?: string | undefined
-  /** Names the original write in the key's vector clock. */
+  /** The dot of the original write, as `actor:counter`. It names only that one write. */
   readonly dot: string
   /** The request id of the original write. */
   readonly request: string

@@ -37,9 +37,10 @@ import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 const groupRelaysMax = 4
 
 /**
- * Returns the relays that store a keyring. The relays of its address are among them, because a saved
- * device link names those. The relays of the person's groups are too, because an old relay is
- * switched off once the groups have left it.
+ * Returns the relays that store a keyring. The relays of its address are among them, because a
+ * saved device link names those. But they may not last: once Ada's groups have moved to a new
+ * relay, the old one may be switched off. So the keyring is also stored at the relays that her
+ * groups use.
  */
 export function keyringRelays(
   host: PeopleHost,

@@ -12,9 +12,18 @@
  * | a storage's `setAsideLinks`                  | `setAsideByNewerRelease` |
  * | a person's `keyrings`, after a lockout       | `keyringsOfNewerRelease` |
  *
- * The names on disk must not change, because release 0.10.0 reads them. Release 0.9.0 does not know
- * these features, and the names were chosen so that it fails at such a record, and cannot misread
- * it. `../keyrings/keyring-format.ts` does the same job for the keyring at a relay.
+ * The fields on the left mean this:
+ *
+ * - A *roster* is the signed announcement of a group's new link. Format 2 gives each person a role.
+ *   `seen` names the segments of rosters that the device has already acted on.
+ * - A *forward* stands for a place at a relay that the group no longer uses.
+ * - A *storage* holds the group's data from an earlier link. `leftLinks` marks the storage that the
+ *   group goes on using. `setAsideLinks` marks a storage whose edits must not be sent.
+ * - In a *lockout*, a person whose device was stolen gets a new keyring and new keys.
+ *
+ * Release 0.9.0 does not know these features, and would misread the fields under their usual names.
+ * The names on disk were chosen to prevent that. They must not change, because release 0.10.0 reads
+ * them. `../keyrings/keyring-format.ts` does the same job for the keyring at a relay.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import { withKeptStorage, type LeftStorage } from '../../../store/peer/left-links.ts'

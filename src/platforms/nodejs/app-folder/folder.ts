@@ -66,17 +66,18 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   if (mayHaveLostVolume && !startAnew) throw noStoreError(folder)
   const clusterKey = await keyOf(settings, found)
   const { authority } = clusterKey
-  // If the key was on the lost volume too, the folder is simply empty, and this start looks just
-  // like a first start. A start is known to be deliberate only if the operator has asked to start
-  // anew, has replaced the key, or has named other servers, which know the key.
+  // The check above misses one case. If the key was on the lost volume too, the folder is simply
+  // empty, and the app starts with a new key, as at a first start. So by default a folder may be
+  // the empty stand-in for a lost volume. Three things rule that out: the operator has asked to
+  // start anew, has replaced the key, or has named other servers, which know the key.
   const isKeyReplaced = label !== undefined && label.authority !== authority
   const isDeliberateStart = startAnew || isKeyReplaced || joins
-  // While `takesAllDevices` is false, the folder may stand in for a lost volume. The server then
-  // refuses devices that know another key, which would otherwise take its empty store for the
-  // truth.
+  // Until one of them has happened, `takesAllDevices` is false. The server then refuses devices
+  // that know another key, which would otherwise take its empty store for the truth.
   const takesAllDevices = isDeliberateStart || label?.takesAllDevices === true
-  // A first start makes the key, and the label records when. This start also counts as the first if
-  // an earlier one has crashed after it wrote the key, and before it wrote the label.
+  // A first start makes the key, and the label records when. An earlier start may have crashed
+  // after it wrote the key, and before it stored anything. It has then left a key beside an empty
+  // store folder, which does not count as `hadKey`. So this start still counts as the first.
   const isFirstStart = label === undefined && settings.key === undefined && !hadKey
   const keyMadeAtMs = isFirstStart ? Date.now() : label?.keyMadeAtMs
   const labelText = JSON.stringify({

@@ -83,8 +83,8 @@ export class MailboxSockets {
     state: 'new' | 'greeted'
   ): SocketHandler {
     const { store, routes, gate, clock, whileTelling } = this.#dependencies
-    // Sockets and long polls have separate limits. A roster's socket counts as a long poll, or such
-    // sockets would use up the limit of those that the pages need for their edits.
+    // Sockets and long polls have separate limits. A socket that watches a roster counts as a long
+    // poll, so that it leaves the limit of sockets to the pages, which need them for their edits.
     const removeListener = routes.addListener(isLongPoll ? 'long poll' : 'socket', address)
     // A refusal aborts the calls under way, but an ordinary close does not. A page may send its
     // last edit and close at once, and that edit must still be stored.

@@ -375,7 +375,10 @@ export interface CheckedRequestOptions {
   readonly r: number
   readonly w: number
   readonly timeoutMs: number
-  /** `undefined` for the option of the running peer, which may be in another tab. */
+  /**
+   * `undefined` if the caller did not say. The option of the same name then applies, as it was
+   * given to the running peer, which may be in another tab.
+   */
   readonly retryOnOverload?: boolean | undefined
   readonly sloppy: boolean
   readonly force: boolean
@@ -398,7 +401,7 @@ export interface CheckedRequestOptions {
   readonly call?: TabCall | undefined
   readonly signal: AbortSignal | undefined
   readonly requestId: RequestId | undefined
-  /** 0 for never; `undefined` if the caller did not say. */
+  /** When the value expires. It is 0 for never, and `undefined` if the caller did not say. */
   readonly expiresAtMs?: number | undefined
   readonly until?: 'saved here' | undefined
   readonly author?: Author | undefined

@@ -281,9 +281,10 @@ export class PendingEdits {
   async #succeeded(edit: PendingEdit): Promise<void> {
     const behind = this.#mirrorsOf(edit.key).filter(([mirror]) => !edit.arrivedIn.has(mirror))
     if (behind.length > 0) await Promise.all(behind.map(([mirror]) => mirror.caughtUp()))
-    // An earlier edit of the entry may still wait for its quorum, and the screen must not go back
-    // to its value. So all earlier edits lose their results. The final ones are removed too. The
-    // others stay in the queue, because they may yet get a result.
+    // Say that Ada sets a title to A and then to B, and B succeeds while A still waits for its
+    // quorum. With only B removed, A would be the last edit in the queue, and the screen would go
+    // back to it. So every earlier edit loses its result. An earlier edit that is final is also
+    // removed. One that is not final stays in the queue, because its result is yet to be computed.
     this.#remove(edit, (each, isEarlier) => {
       if (isEarlier) each.item = undefined
       return isEarlier && each.isFinal
@@ -294,6 +295,9 @@ export class PendingEdits {
    * Say that a user adds A to a list and then B, and the first edit fails. The value of the second
    * still contains A, although the app was told that A was not written. So the edits that build on
    * a failed one, and are not written yet, fail with it.
+   *
+   * The exception is a failed edit that `isReapplied`. The edits that build on it run again anyway,
+   * so they do not write the values that they have computed from its first result.
    */
   #failed(edit: PendingEdit, error: unknown): void {
     const failed = new Set<PendingEdit | undefined>([edit])

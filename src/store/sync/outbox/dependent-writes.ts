@@ -35,8 +35,12 @@ const silentTabMs = 1000
 type AskParts = (question: 'count' | { readonly sent: Dependency }) => Promise<unknown>
 
 /**
- * The scopes of the writes that were unsent when the entry with the number `upTo` was made. A
- * *scope* is a key or list for which an app can ask `peer.sync()` (`sync-scopes.ts`).
+ * The scopes of the ordinary writes that a dependent write has had to wait for. A *scope* is here a
+ * key or list for which an app can ask `peer.sync()` (`sync-scopes.ts`).
+ *
+ * Entries are numbered in the order in which they were made. `upTo` is the number of the dependent
+ * write for which the scopes were last collected. A write that replaces it inherits the scopes, and
+ * adds only those of entries with higher numbers.
  */
 interface EarlierScopes {
   readonly names: Set<string>
@@ -114,8 +118,10 @@ export class DependentWrites {
   }
 
   /**
-   * True if the write waits for a part that may itself be waiting for writes, by calling
-   * `peer.sent()`. If that call waited for this write, the two would deadlock (`sent.ts`).
+   * True if this dependent write waits for a part that may call `peer.sent()` in the course of its
+   * work. That call waits for the writes in the outbox, and so for this write, while this write
+   * waits for the part. `sent.ts` breaks the deadlock by waiting only a limited time for such a
+   * write.
    */
   mayAwaitCaller(entry: OutboxEntry): boolean {
     if (!entry.isDependent || this.#isReleased(entry)) return false
@@ -167,7 +173,10 @@ export class DependentWrites {
     for (const wake of this.#wakeByKey.values()) wake()
   }
 
-  /** A write that has been sent before was released then, perhaps in an earlier run. */
+  /**
+   * `mayBeStoredElsewhere` says that the write has been sent at least once. It must have been
+   * released for that, and the flag is on the disk, so the release also holds after a restart.
+   */
   #isReleased(entry: OutboxEntry): boolean {
     return entry.mayBeStoredElsewhere || this.#released.has(entry)
   }

@@ -53,7 +53,7 @@ const checkedKey = metaKey('checked-restore/1')
 const pollMs = { first: 100, later: 2000, atRejected: 20_000 } as const
 /** A write that keeps failing, as on a full server, holds the dependent writes back this long. */
 const dependentsPauseMsMax = 30_000
-/** How long after its own check has begun a device takes the others to be resending too. */
+/** For this long after its check has begun, a device assumes that other devices resend too. */
 const othersResendMs = 12_000
 /** Allows for the latency of the handshake in which the server reports the backup's age. */
 const marginMs = 2000
@@ -119,6 +119,8 @@ export class RestoreCheck {
 
   /**
    * True for a retained write that was acknowledged between the backup and the unchecked restore.
+   * Each comparison stays within one clock: `wallMs` and `backupAtMs` are by this device's clock,
+   * and `wallTime` and `atMs` are by the servers'.
    */
   mayHaveLost({ receipt }: OutboxEntry): boolean {
     const { atMs = 0, backupAtMs = 0 } = this.#unchecked ?? {}
@@ -188,9 +190,10 @@ export class RestoreCheck {
   }
 
   /**
-   * Has the key of each retained write read, and waits for the answers. Dependent writes go on once
-   * the others are verified or resent, or after `dependentsPauseMsMax`. Resolves to false if the
-   * peer has stopped, or has heard of a later restore.
+   * Asks the sender to read the key of each retained write, and waits for the answers. The
+   * dependent writes are resumed once all ordinary writes are verified or resent, or at the latest
+   * after `dependentsPauseMsMax`. Resolves to false if the peer has stopped, or has heard of a
+   * later restore.
    */
   async #verifyWrites(restore: Restore): Promise<boolean> {
     const { sender, entries } = this.#steps
@@ -217,9 +220,12 @@ export class RestoreCheck {
   }
 
   /**
-   * If the restore has lost the user's membership of a team, the device may no longer read that
-   * team's keys. A write there that is surely lost is sent again without a read. It is then
-   * refused, and so the user sees it listed. `receipt` is the one from the start of the check.
+   * Say that the restore has lost Ada's membership of a team. Her device may then no longer read
+   * that team's keys, and so cannot verify her writes there. Such a write is sent again without a
+   * read if it is surely lost. The owners refuse it, and so Ada sees it among her refused writes.
+   *
+   * `receipt` is the entry's receipt from the start of the check. If the entry no longer has that
+   * receipt, it is being resent or was acknowledged anew, and is left alone.
    */
   #resendIfLostAndUnreadable(
     restore: Restore,
@@ -231,6 +237,7 @@ export class RestoreCheck {
     const isLost = this.mayHaveLost(entry) && isLostIn(restore, receipt.wallMs)
     if (!isLost || this.#mayRead(entry)) return
     this.#outbox.delivered.missingAtOwners(entry, receipt)
+    // `false` says that the write is not urgent, so it joins the sender's backlog.
     sender.wake(entry.name, false)
   }
 

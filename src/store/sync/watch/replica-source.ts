@@ -43,8 +43,9 @@ export class ReplicaSource implements ListSource {
   readonly #outboxReport: OutboxReport
   readonly #ended = new AbortController()
   /**
-   * The commits that wait to be applied, in order, so that the delete of a move does not overtake
-   * its put.
+   * The commits that wait to be applied. They are applied in order, even if one of them has to wait
+   * for the disk. Moving an item is a put of its new key and then a delete of its old key. If the
+   * delete overtook the put, the item would vanish from the screen for a moment.
    */
   readonly #queue = new Set<Commit>()
   #state: 'loading' | 'live' | 'ended' = 'loading'
@@ -102,8 +103,8 @@ export class ReplicaSource implements ListSource {
   }
 
   /**
-   * Also called when the replica's first download begins or ends. The list stays orphaned until the
-   * last commit of that download has been applied here.
+   * Call when the peer has gone online or offline, and when the replica's first download begins or
+   * ends. The list stays orphaned until the last commit of that download has been applied here.
    */
   connectionChanged(): void {
     const { protocol } = this.#dependencies.peer.run
@@ -177,7 +178,10 @@ export class ReplicaSource implements ListSource {
 
   #apply(key: Uint8Array, record: WholeRecord): void {
     const { peer, watched, itemReceived } = this.#dependencies
+    // `true` says that the record comes from the list's own source, and not from some other read.
     watched.items.applyAnswer(key, record, true)
+    // The other watches of this key get the record too. `false` says that it is not *unproven*, so
+    // they take it as the owners' full answer.
     itemReceived(key, record, false)
     peer.view.overlay.confirmed(key, record)
   }
