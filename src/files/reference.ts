@@ -9,14 +9,17 @@ import { StoreError } from '../dynamo/core/errors.ts'
 import { keyBytesMax } from '../dynamo/core/limits.ts'
 import { textOf, utf8 } from '../store/support/text.ts'
 
-/** Plain JSON of about 200 bytes. Keep it whole, as in a register. */
+/**
+ * What an entry holds in place of a file: plain JSON of about 200 bytes. Store it as one value,
+ * such as in a register, so that a merge never mixes the fields of two references.
+ */
 export type FileReference = {
   /**
    * Names the user, the group and the file. For several files on one entry, use it as the key in a
    * `map` of registers. If Ada and Ben each add a photo at the same time, both then stay.
    */
   readonly path: string
-  /** The bytes of the file as it was added. */
+  /** The size of the file in bytes, as it was added. */
   readonly size: number
   /**
    * Its media type if no browser runs scripts in it, and else `application/octet-stream`. Only

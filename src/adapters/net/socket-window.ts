@@ -114,8 +114,8 @@ export class SocketWindow {
     this.#acknowledgedBytes = ping.writtenBytes
     if (ping.isAlone || tookMs < this.#baseRoundTrip.tookMs)
       this.#baseRoundTrip = { tookMs, atMs: nowMs }
-    // A ping that was sent while the window kept nothing waiting says nothing about the link's
-    // capacity.
+    // The window changes only if it has held bytes back since this ping was sent. Otherwise the
+    // sender had too little to send, and the measured rate says nothing about the link's capacity.
     if (this.#limitedMs < ping.atMs) return
     const targetMs = 2 * this.#baseRoundTrip.tookMs + queueMs
     const fittingBytes = ((ping.writtenBytes - ping.acknowledgedBytes) / tookMs) * targetMs

@@ -207,6 +207,7 @@ class UserSession implements Session {
 
   readonly #peerStopped = (reason: StoreError | undefined): void => {
     if (reason === undefined) return
+    // The peer stops in every tab, but only a tab that has called `signOut` records the sign-out.
     if (this.#isForgotten && this.#signOuts > 0) this.#login.forgotten(this.user)
     void this.files.close()
   }

@@ -44,7 +44,10 @@ export interface ImportContext {
   /** Tells which keys belonged to users whose data was erased, and must not come back. */
   readonly erased: ErasedUsers
   readonly selection: Selection | undefined
-  /** The writes that the first pass saves in a temporary file, for the second pass to send. */
+  /**
+   * The spool: the writes that the first pass saves in a temporary file, for the second pass to
+   * send. A dry run has none.
+   */
   readonly checked: CheckedWrites | undefined
   /** If given, only the keys with these fingerprints are imported. */
   readonly only?: ReadonlySet<number>

@@ -20,7 +20,7 @@ export interface ConflictReviewProps<Value> extends ConflictReviewOptions {
   readonly collection: (ReviewedCollection<Value> & Partial<Asking<Value>>) | undefined
   /** Says which entry and field a question is about. @default the id and the field's name */
   readonly label?: ((field: FieldInConflict<Value>) => ReactNode) | undefined
-  /** Draws a value. @default as text, and so too if this returns `undefined` */
+  /** Draws a value. If it returns `undefined`, the value is drawn as text. @default as text */
   readonly renderValue?: ((value: unknown, field: FieldInConflict<Value>) => ReactNode) | undefined
   /** The name of the person with this peer id. @default "This device" or "Another device" */
   readonly nameOf?: ((writer: string) => string | undefined) | undefined

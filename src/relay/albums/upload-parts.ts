@@ -31,6 +31,7 @@ function partAt(path: string): Part {
   return [Number(start), Number(end)]
 }
 
+/** True if these chunks are the file that `name` names. Its hash is that of their joined hashes. */
 export function matchesName(
   name: string,
   chunkHashes: readonly Uint8Array[],

@@ -93,7 +93,10 @@ export class SetupWarnings {
       this.warn(reason, `A peer was refused: "${refusalText(reason, limits)}"`)
   }
 
-  /** Warns if one address forwards for several clients, and is not among the trusted proxies. */
+  /**
+   * Warns if one address forwards for several clients, and is not among the trusted proxies.
+   * `namedClient` is the entry before `address` in `X-Forwarded-For`.
+   */
   #checkLastHop(address: string, namedClient: string | undefined): void {
     if (namedClient === undefined) return
     const earlierClient = this.#lastClientByHop.get(address) ?? namedClient

@@ -123,6 +123,10 @@ export class Circuits {
     return true
   }
 
+  /**
+   * Closes a circuit for this peer. Bytes that are still queued for this peer are dropped. The
+   * other peer first gets the bytes that are queued for it, and then the `close` message.
+   */
   close(circuit: number): void {
     this.#output.queue.drop(circuit)
     const route = this.#routes.get(circuit)

@@ -101,12 +101,15 @@ export interface ReplicaPolicy {
 export interface ReplicaWrite {
   readonly key: Uint8Array
   readonly isDelete: boolean
-  /** The values of the key's siblings in this commit. It decodes the record. */
+  /**
+   * The values of the key's siblings in this commit. A call has the cost of decoding the record.
+   */
   values(): readonly Uint8Array[]
 }
 
 export interface ImportedEntry {
   readonly key: Uint8Array
+  /** Where the exporting peer had the entry: in its replica, its cache (`kept`) or its outbox. */
   readonly kind: 'replica' | 'kept' | 'unsent'
 }
 

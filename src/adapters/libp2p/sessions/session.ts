@@ -198,7 +198,10 @@ export class Session {
     return this.#stallWatch !== undefined && this.#stallWatch.heardMs < sinceMs
   }
 
-  /** True while a watched connection has not answered a ping. */
+  /**
+   * True while a ping on a watched connection is unanswered. Unlike `isStalled`, it is true before
+   * the ping is overdue. It does not tell whether `doubt` was called.
+   */
   get isDoubted(): boolean {
     return this.#stallWatch?.isPinged === true
   }

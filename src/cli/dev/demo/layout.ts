@@ -46,7 +46,7 @@ export function unwritable(folder: string, error: unknown): StoreError {
   )
 }
 
-/** One server (*edge*) of the demo. */
+/** One server of the demo. The code also calls such a server an *edge*, or a peer. */
 export interface EdgePlan {
   readonly name: string
   readonly data: string

@@ -11,7 +11,7 @@ export interface Flag {
   /** What stands for the value in the help, e.g. `FOLDER`. */
   readonly value?: string
   readonly help: string
-  /** Range of an integer; the longest duration in milliseconds. */
+  /** `min` and `max` bound an integer. For a duration, `max` is the longest, in milliseconds. */
   readonly min?: number
   readonly max?: number
   /** True for an integer that may also be the word `all`. */

@@ -67,7 +67,7 @@ export interface Ring {
   readonly warningCodes?: readonly string[]
   /** Whether `peer` is one of {@link Ring.members}; costs the same however many they are. */
   isMember(peer: PeerId): boolean
-  /** The owners of a partition, nearest first: min(N, members) distinct peers. */
+  /** The owners of a partition, in the order of its walk: min(N, members) distinct peers. */
   owners(partition: number): readonly PeerId[]
   /** The owners of a partition, then all other members in walk order. */
   preferenceList(partition: number): readonly PeerId[]

@@ -16,6 +16,9 @@
  * A comparison, or *view exchange*, narrows the difference down (`view-exchange.ts`). One peer
  * sends the digest of its view. If that differs, the other answers with a summary of its versions.
  * Then each sends the records that the other lacks.
+ *
+ * Until its *first exchange* has ended, a peer knows only the members that it had stored, and so
+ * may have a wrong ring. Other machines ask `knowsMembers` before they rely on the view.
  */
 import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -132,8 +135,10 @@ export interface MembershipDependencies {
   viewsAgreed(): void
   membersChanged(peers: readonly PeerId[]): void
   /**
-   * Called when a member knows a later run of this peer than its storage does. The old replica id
-   * is then unsafe, and `replica` replaces it.
+   * Called when this peer receives a record that it has signed itself, and that is newer than the
+   * one in its storage. The storage has then gone back in time, as after a restore from a backup,
+   * and has forgotten writes that were numbered under its replica id. Those numbers must not be
+   * used again, so `replica` is a new id that replaces the old one.
    */
   rolledBack(replica: ReplicaId): void
 }
@@ -248,7 +253,11 @@ export class Membership extends Machine<MembershipDependencies> {
     this.#publishOwnRecord(done)
   }
 
-  /** Gives a peer that owned nothing its share of the ring. */
+  /**
+   * Gives a peer that owned nothing its share of the ring. The incarnation becomes at least 1,
+   * because 0 marks a device that has never had a share, and that other views leave out as a
+   * transient client.
+   */
   joinWith(weight: number): void {
     this.#own = {
       ...this.#own,
@@ -297,8 +306,8 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   /**
-   * Takes the whole view in a server's hello as the first exchange. The comparison afterwards
-   * brings what came since.
+   * Merges the whole view that a server has sent in its hello, which counts as the first exchange.
+   * A comparison follows, to fetch the records that have changed since the hello.
    */
   *#membersArrived(from: PeerId, members: readonly MemberRecord[]): Task {
     // Waiting requests go on as soon as the members are known. So the merge is put off to a later
@@ -327,8 +336,9 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   /**
-   * Handles a step of a view exchange. A summary with a single branch is the digest of a whole
-   * view.
+   * Handles a step of a view exchange. A `view-summary` can carry hashes of groups of members,
+   * which are called *branches*. The digest that begins an exchange is sent as such a message too,
+   * with a single branch that stands for the whole view.
    */
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (message.type === 'view-records') {
@@ -574,6 +584,8 @@ export class Membership extends Machine<MembershipDependencies> {
     )
     this.#sequence += 1
     this.#view = this.#view.with(record)
+    // `takeMintingId` deletes the id that the last run may have saved for this run's writes. A
+    // saved id may be used only once (`minting-id.ts`).
     const batch = [this.identityRow(), memberRow(record), takeMintingId]
     this.#writer.write([{ peer: signer.peerId, batch }], () => this.tell(record, done))
     this.dependencies.membersChanged([signer.peerId])

@@ -20,8 +20,8 @@ export interface Rings {
 
 export interface ViewRings extends Rings {
   /**
-   * The serving ring by the members' present weights and zones, and not their `former` ones. It
-   * serves no request. Peers compare its digest on the wire ({@link digestOfBoth}).
+   * The serving ring as it would be if the members' new weights and zones applied already, in place
+   * of their `former` ones. It serves no request, and exists only for {@link digestOfBoth}.
    */
   readonly announced: Ring
 }
@@ -42,6 +42,8 @@ export function ringsOf(
   known.unshift(next)
   const servingRingOf = (members: readonly RingMember[]): Ring => {
     const storing = members.filter(({ weight }) => weight > 0)
+    // If no member that is up or leaving stores data, as in a new cluster whose members are all
+    // still joining, the next ring serves.
     return storing.length === 0 ? next : ringWith(storing)
   }
   const records = view.all().filter(({ status }) => status === 'up' || status === 'leaving')
@@ -57,8 +59,9 @@ export function ringsOf(
  * next ring's digest would not do. If Ada loses her disk and joins again, she is missing from the
  * serving ring for a while, but the next ring is the same as before.
  *
- * The digest is part of the wire protocol: a peer of the previous release must compute the same
- * from the same view. So it uses `announced` in place of `serving`.
+ * Peers send each other this digest, so all releases must compute the same one from the same view.
+ * A peer of a release that does not know `former` computes its serving ring from the new weights
+ * and zones. That ring is `announced` here, so the digest uses `announced` in place of `serving`.
  */
 export function digestOfBoth({ announced, next }: ViewRings): string {
   return announced.digest + next.digest

@@ -201,11 +201,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   }
 
   /**
-   * Mints the dot of a *companion*: a write that the application adds to the commit of the write
-   * `beside`, such as its history record. No limit refuses it, and it cannot wait, because that
-   * commit is being built now. So its key must be one of two kinds. Either `rewritable` has
-   * accepted it, or nobody has ever written it. A key of the second kind has no grave and no
-   * earlier dots, so it can use the actor of `beside`, and needs no new epoch.
+   * Mints the dot of a *companion*: a write of another key that the application adds to the commit
+   * of a main write, such as that write's history record. `beside` is the main write's dot.
+   *
+   * That commit is being built now, so no limit refuses a companion, and it cannot wait for the
+   * disk or for a new epoch. Its key must therefore be of one of two kinds:
+   * - `rewritable` has returned a value for the key. Its row is then in memory, and the companion
+   *   gets the row's next dot.
+   * - Nobody has ever written the key. It then has no grave and no earlier dots, so the companion
+   *   can use the main write's actor with the counter 1.
    */
   mintCompanion(
     companion: PutCall,
@@ -311,7 +315,11 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     return listener.takesHints?.(record) === false ? 'hints-full' : undefined
   }
 
-  /** The row, with its tombstone put back if the put is a retry of a buried write. */
+  /**
+   * Handles a late retry of a put whose value has been deleted since, and whose tombstone has been
+   * reaped. Returns the row with that tombstone put back from the grave, so that the put is
+   * recognised as a retry and does not bring the value back. For any other put it returns `row`.
+   */
   #withRestoredTombstone(
     row: LocalRow | undefined,
     write: PutCall,
@@ -442,7 +450,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     )
   }
 
-  /** A client's id contains a hash of its peer id, so that owners can check who made a dot. */
+  /**
+   * Makes a `mintingId` from a random replica id. A member uses the random id as it is. A client's
+   * `mintingId` also contains a hash of its peer id, so that owners can check who made a dot.
+   */
   #mintingIdFrom(random: ReplicaId): ReplicaId {
     return this.dependencies.gate.isClient
       ? clientMintingId(this.dependencies.self, random)
@@ -474,16 +485,22 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   }
 
   /**
-   * Finds an earlier attempt of this request that the record's own memory of requests (`writeOf`)
-   * misses: one with another value, or one that only the table `superseded` still knows. A dot
-   * outside the context is from a write that failed, and does not count.
+   * Finds an earlier attempt of this request in two cases that `writeOf` misses. `writeOf` only
+   * looks for the exact request id, among the record's siblings and the writes that they list as
+   * superseded.
+   * - The request is an update, whose function has run again and computed another value. The end of
+   *   a request id is a checksum of the value, so the two attempts have different ids.
+   * - The attempt was overwritten, and the record no longer lists it. The table `superseded`, which
+   *   has the recently overwritten writes in memory, may still know it.
+   *
+   * An attempt whose dot the record's context does not cover has failed, and does not count. The
+   * result has no `current`, which would be the sibling that holds the write or has replaced it.
    */
   #earlierAttempt(
     { context, siblings }: StoredRecord,
     { key, request, isUpdate }: PutCall
   ): EarlierWrite | undefined {
-    // A request id names the call, and ends in a part that depends on the value. An update that
-    // runs again may compute another value, so only its call has to match.
+    // `callId` is the request id without the checksum of the value.
     const callId = withoutValue(request)
     const previous =
       siblings.find(sibling => withoutValue(sibling.request) === callId) ??
@@ -530,6 +547,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     // This reports an incoming value that differs from the one stored here under the same dot.
     this.dependencies.equivocations.check(source, key, copy, incoming)
     const merged = mergeHeld(copy, this.#lengthened(incoming, copy))
+    // A large record may arrive with only the sizes of its values. If the merge would keep a
+    // sibling whose value has neither arrived nor is stored here, nothing is merged. Otherwise this
+    // peer could drop an old value without being able to serve the new one.
     if (merged === undefined) {
       lacks?.(copy)
       return { row }
@@ -605,7 +625,10 @@ export interface MintListener extends WriteListener {
 export interface MergeListener extends WriteListener {
   /** Effects that wait until the merged record is durable. */
   readonly then?: readonly Effect[]
-  /** Called when nothing was merged, because the record came without values that `copy` lacks. */
+  /**
+   * Called when nothing was merged, because the merge needs a value that the incoming record has
+   * left out, and that `copy` does not have either.
+   */
   lacks?(copy: StoredRecord): void
 }
 

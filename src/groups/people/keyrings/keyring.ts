@@ -17,6 +17,13 @@
  * | `replaced`       | the links that an owner's signed *roster* has declared replaced            |
  * | `abandoned`      | the links from before her removal, whose unsent edits must not come along  |
  * | `copies`         | the group's id on each device that has not *forgotten* (deleted) the group |
+ *
+ * Each link has a cluster of its own, so a cluster's name also names a link. A *roster* is the
+ * owners' signed list of the group's people. Despite its name, `invite.roster` is not that list,
+ * but the id of its signer. The list itself is in the entry's own field `roster`.
+ *
+ * The person has key pairs of her own for each group, and her devices share them. So two entries
+ * that *share a key* are of one group, whatever their links are.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
@@ -87,9 +94,11 @@ function entryOf(group: KnownGroup): KeyringGroup {
 }
 
 /**
- * Merges all fields of two keyrings except their groups. Like each merge in this file, it returns
- * the same JSON as its first argument if the second argument adds nothing. Callers rely on that to
- * skip a write.
+ * Merges what two keyrings say about the person: her name, the addresses of her `keyrings`, and the
+ * ids of the groups that she has `forgotten`.
+ *
+ * Like each merge in this file, it returns the same JSON as its first argument if the second
+ * argument adds nothing. Callers rely on that to skip a write.
  */
 export function mergePerson<Kept extends Pick<Keyring, 'name' | 'keyrings' | 'forgotten'>>(
   kept: Kept,
@@ -142,7 +151,8 @@ export function withKeyring(
     const same = groups.filter(group => isSameGroup(entryOf(group), entry))
     const isLinkInUse = groups.some(group => usesLink(group, entry.invite))
     for (const { id } of same) {
-      // An earlier pass may have merged this group with another record of the same group.
+      // The group is looked up again, because an earlier turn of this loop may have merged it with
+      // another record of the same group.
       const group = groups.find(each => each.id === id)
       if (group !== undefined) groups = withGroup(groups, withEntry(group, entry))
     }
@@ -245,13 +255,14 @@ function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly stri
 }
 
 /**
- * True if `old` is still at the link by which it was joined, and that link's owner has replaced it
- * on the way to `current`. The two entries are then one group.
+ * True if the entry `old` is an outdated state of the same group as `current`. Three things must
+ * hold: `old` has never left the link by which it was joined, `current` is not at a read-only link,
+ * and `current` records that the owner of the link of `old` has replaced that link.
  *
- * An entry that has ever moved does not count. Eve was removed from Ada's group, and so knows its
- * replaced link. She also owns another group, of which Ben is a member. She could move her group to
- * that replaced link. Ben's keyring would then take the two groups for one, and his device would
- * merge her group's data into Ada's.
+ * The first condition prevents an attack. Eve was removed from Ada's group, and so knows its
+ * replaced link. She also owns another group, of which Ben is a member, and she moves her group to
+ * that replaced link. If an entry that has moved counted, Ben's keyring would take the two groups
+ * for one, and his device would merge the data of Eve's group into Ada's.
  */
 function isOutdated(old: KeyringGroup, current: KeyringGroup): boolean {
   return (

@@ -42,9 +42,10 @@ export interface RelayMailboxOptions {
    */
   readonly push?: boolean | RelayPushOptions | undefined
   /**
-   * True, or limits, also keeps the groups' encrypted files. Origins and `admit` apply, with the
-   * action `read` or `append`. Files have the limits of traffic a second time, so that their
-   * transfers cannot starve the edits. With false, stored files stay as they are.
+   * With true, or an object of limits, the relay also keeps the groups' encrypted files. Origins
+   * and `admit` apply, with the action `read` or `append`. The limits of traffic apply too, but
+   * files are counted apart from edits, so that their transfers cannot starve the edits. With
+   * false, stored files stay as they are.
    * @default false
    */
   readonly files?: RelayFileOptions | undefined
@@ -104,7 +105,8 @@ export function mailboxSettings(given: unknown): MailboxSettings {
   const options = typeof given === 'string' ? { storage: given } : given
   const reader = new OptionReader('the mailboxes of startRelay', options, optionNames)
   const storage = reader.text('storage', '', pathBytesMax)
-  // A peer's options take 'memory' and true. A user who tries them here must not get such a folder.
+  // A peer's options take 'memory' and true. A user who tries those here gets an error, and not a
+  // folder that is named `memory` or `true`.
   if (reader.get('storage') === undefined || ['memory', 'true', 'false'].includes(storage))
     reader.problem('ERR_OPTIONS', 'storage must name a folder, such as ./mailboxes, or a bucket')
   const admit = hookOption(reader, 'admit')

@@ -42,6 +42,7 @@ export class KnownMailbox {
   readonly manifests: Map<string, Manifest> = new Map()
   readonly #run: Pick<Run, 'storage' | 'clock'>
   readonly #rowName: string
+  /** The segments whose row the next `save` writes, or deletes if `manifests` lacks the segment. */
   readonly #unsavedManifests = new Set<string>()
   #checkpoint = noCheckpoint
   #savedCheckpoint: Checkpoint | undefined

@@ -36,8 +36,9 @@ interface Traits<Answer> {
   /** It counts towards the limit of requests that a tab has in flight. */
   readonly isCounted: boolean
   /**
-   * It lasts until its caller ends it. So it waits for a leader without a timeout, and `stop` does
-   * not wait for it.
+   * True if the call waits for a leading tab without a timeout, and `stop` does not wait for the
+   * call. That suits a call that may last until its caller ends it, such as `watch`, and also the
+   * short calls that steer such a call, such as `resizeWatch`.
    */
   readonly isEndless: boolean
 }

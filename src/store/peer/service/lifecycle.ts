@@ -53,7 +53,7 @@ const drainTimeoutMs = 2000
 /** Bounds of the exponential backoff for reopening a lost storage. */
 const reopenBackoff = { firstMs: 250, longestMs: 10_000 }
 
-/** A run that has just started, with what only its owner needs. */
+/** A run that has just started, with the components and signals by which `Lifecycle` manages it. */
 export interface Started {
   readonly run: Run
   readonly view: LocalView
@@ -307,6 +307,7 @@ export class Lifecycle {
   async #eraseAndStop(erase: () => Promise<void>): Promise<void> {
     const { events, storage } = this.run
     this.#phase = 'storage-lost'
+    // The phase above makes new calls fail while the data is erased, although no storage was lost.
     const erased = this.#endRun(
       new StoreError('ERR_CLOSED', 'The request was ended by forget().'),
       erase

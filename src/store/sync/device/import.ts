@@ -65,6 +65,8 @@ export async function importBackup(
   try {
     for await (const { head, entries, revocations, graves } of readBackup(source)) {
       isOld ??= checkHead(dependencies, head, stale)
+      // A member that has not finished its first sync may lack most of its group's data. It marks
+      // its backup by giving `unknownCopies` as the estimated number of copies.
       isOfWholeReplica &&= head.copies !== unknownCopies
       await restoreRevocations(dependencies, revocations, signal)
       await restoreGraves(dependencies, graves, signal)

@@ -114,8 +114,10 @@ export class CacheWrites {
       this.#failedDeletions = new Map()
     } catch (error) {
       this.#failedDeletions = new Map([...this.#failedDeletions, ...due.filter(isDeletion)])
-      // The batch may have failed only because its puts found no space. Its deletions of claims are
-      // tried again, or a list that has lost an item would still count as complete after a reload.
+      // A failed deletion of a claim must be made up for, or a list that has lost an item would
+      // still count as complete after a reload. If the batch had puts, it may have failed only
+      // because those found no space, so its deletions are queued again at once. A batch of
+      // deletions alone is not repeated. Those wait in `#failedDeletions` for the next commit.
       const toRetry = batch.some(({ type }) => type === 'put') ? claims : []
       for (const [name, claim] of toRetry)
         if (claim.type === 'delete' && !this.#claims.has(name)) this.writeClaim(claim)

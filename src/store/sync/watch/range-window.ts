@@ -41,8 +41,9 @@ import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
  */
 const readAheadItems = 8
 /**
- * How long a window still counts as current after its feed has ceased to be. A change of owner
- * takes less, and the app's "offline" badge would flicker for it.
+ * How long the reader is still told that the window is current after the feed has fallen behind. A
+ * feed that only switches to another owner catches up within this time. Without the delay, the
+ * app's "offline" badge would flicker at each such switch.
  */
 const staysCurrentMs = 1000
 
@@ -134,8 +135,12 @@ export class RangeWindow {
   }
 
   /**
-   * Call when the feed has caught up or fallen behind, or a span has been filled. A window that
-   * grows stays current while it is filled.
+   * Decides anew whether the window is current. Call it when the feed has caught up or fallen
+   * behind, or a span has been filled.
+   *
+   * A window becomes current once the feed is live and follows all items that the window needs. It
+   * then stays current for as long as the feed is live. So if Ada raises the limit to load more
+   * items, the window does not fall back to `'kept'` while those items are fetched.
    */
   review(): void {
     const { watched, isLive } = this.#feed
@@ -187,7 +192,10 @@ export class RangeWindow {
     return this.#cancelWait !== undefined && !this.#peer.run.connectivity.isOffline
   }
 
-  /** A first listing from the cache waits briefly for the owners, and until the disk is read. */
+  /**
+   * True while a first listing must not come from the cache yet. The owners get a short time to
+   * answer first, and the window's items must have been read from the disk.
+   */
   #isTooEarlyForCache(): boolean {
     if (this.#isCurrent) return false
     return this.#isWaitingForOwners || this.missingSpan(this.#feed.watched.loaded) !== undefined
@@ -226,8 +234,14 @@ export class RangeWindow {
   }
 
   /**
-   * True if there is something to show, apart from a first download. Otherwise the user would see
-   * "no items" for a list that has not been read yet.
+   * True if this device knows enough of `visibleSpan` to list it. Without this test, the user would
+   * see "no items" for a list that has only not been read yet. One of these must hold:
+   * - The span is complete, so even an empty result is right.
+   * - The span has items, and either the disk had items of this list, or no download is under way.
+   * - This device has writes of its own in the range.
+   *
+   * So the items of a first download that is still under way do not count here. `take` shows them
+   * all the same, and marks the state as `isFirstLoad`.
    */
   #isKnown(visibleSpan: Span): boolean {
     const { watched, isDownloading, downloaded } = this.#feed
@@ -235,7 +249,7 @@ export class RangeWindow {
       isDownloading || (downloaded.length > 0 && this.#peer.run.connectivity.isConnected)
     if (isCovered(watched.complete, visibleSpan)) return true
     if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isLoading)) return true
-    // This device's own writes in the range are worth showing by themselves.
+    // The overlay has this device's own writes, which are shown on top of the owners' data.
     for (const key of this.#peer.view.overlay.keys(watched.list))
       if (isIn(this.span, toMapKey(key))) return true
     return false
