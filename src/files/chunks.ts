@@ -2,10 +2,10 @@
  * Hashes and encrypts a file in chunks of 1 MiB, because Web Crypto takes no stream. So a large
  * file is never in memory, and never blocks the main thread.
  *
- * The hash of a file is SHA-256 of the SHA-256 of each chunk. An encrypted chunk is AES-256-GCM
- * with its number as the nonce, which is safe because a key is used for one file. GCM does not
- * detect that the last chunks are missing. The hash does, which is part of the *reference* that an
- * app stores for the file.
+ * The hash of a file is SHA-256 of the SHA-256 of each chunk. It is part of the *reference* that an
+ * app stores for the file. An encrypted chunk is AES-256-GCM with its number as the nonce, which is
+ * safe because a key is used for one file. GCM does not detect that the last chunks are missing,
+ * but the file's hash does.
  */
 import { concatBytes, fromHex, toHex } from '../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../dynamo/core/errors.ts'
@@ -51,7 +51,10 @@ export class Hasher {
     return hashOfAll(await Promise.all(this.#hashes))
   }
 
-  /** `digest` copies its input at once. It works on one chunk while the next ones arrive. */
+  /**
+   * Starts to hash the filled chunk, while the next ones arrive. Web Crypto's `digest` copies its
+   * input at once, so `#chunk` can be filled again before the hash is done.
+   */
   async #endChunk(): Promise<void> {
     this.#hashes.push(sha256(this.#chunk.subarray(0, this.#filled)))
     this.#filled = 0

@@ -27,8 +27,8 @@ export interface FairQueueOptions {
   readonly clock: Clock
   readonly send: Send
   /**
-   * Called when `bytes` of a circuit have left the queue, which has used up `pieces` of the pushed
-   * arrays.
+   * Called when `bytes` of a circuit have left the queue. `pieces` is the number of pushed arrays
+   * whose last byte was among them.
    */
   dequeued(circuit: number, bytes: number, pieces: number): void
 }

@@ -259,8 +259,9 @@ function entryOf(call: Call): OpenedEntry {
 }
 
 /**
- * Opens an entry for a write. It checks the grant, that the collection's type is known, and that a
- * context is given only where it has a use.
+ * Opens an entry for a write. It checks the grant, and that the collection's type is known.
+ * `takesContext` is true for PUT and DELETE. A PATCH changes the entry as it is now, and is refused
+ * if it has a context.
  */
 async function writableOf(
   call: Call,

@@ -74,6 +74,7 @@ export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${
  */
 export const releaseKey = (action: string, claimHash: string): string =>
   `${actionsName}:released:${action}:${claimHash}`
+/** A back end writes a marker here while it decides. Markers that are left over count crashes. */
 export const crashMarkersKey = (action: string): string => `${actionsName}:deciding:${action}`
 export const stepKey = (action: string, stepHash: string): string =>
   `${actionsName}:step:${action}:${stepHash}`
@@ -92,8 +93,8 @@ export const doneWorkPrefixes: readonly string[] = [
 const inboxPrefix = /* @__PURE__ */ inboxList('inbox-')
 
 /**
- * True for the key of an inbox, given as a binary string. The key of a list's item begins with the
- * byte 0xff, and has three bytes before the list's name.
+ * True for the key of an inbox, given as a binary string. The key of a list's item has three bytes
+ * before the list's name: 0xff, and two for the name's length.
  */
 export function isInboxKey(name: string): boolean {
   return name.charCodeAt(0) === 0xff && name.startsWith(inboxPrefix, 3)

@@ -27,8 +27,9 @@ export const devicesOfUser = { connected: 100, most: 1000 } as const
 const unlistedLifetimeMs = 60_000
 const unlistedUsersMax = 10_000
 /**
- * For how many periods an item is kept. A ticket from the end of the item's own period is valid
- * until the end of the second period. The third allows for clocks that differ.
+ * For how many periods an item is kept, counting its own. A ticket that is issued at the end of
+ * that period is valid until the end of the next one. The third period allows for clocks that
+ * differ.
  */
 const retainedPeriods = 3
 
@@ -106,7 +107,7 @@ export class TicketedDevices {
     }
   }
 
-  /** The user's unrecorded devices. Each counts for as long as its record would have. */
+  /** The user's unlisted devices. Each is remembered for as long as its item would have lasted. */
   #unlistedOf(user: string): Map<string, number> {
     const devices = this.#unlisted.get(user) ?? new Map<string, number>()
     for (const [peerId, signedMs] of devices)

@@ -10,11 +10,14 @@ export interface RequestOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * True waits an overload out: the call retries with growing pauses until its `timeoutMs`. A write
-   * keeps its request id, so it counts once, and an update's function does not run again. A write
-   * also waits for the refused writes of its key, and its error is `indeterminate` if any attempt
-   * may have been stored. A read falls back to its local copy only after the wait. Waiting calls
-   * count towards `requestsInFlightMax`, so a call beyond that limit still fails at once.
+   * If true, a call that an overload refuses is retried, with growing pauses, until its
+   * `timeoutMs`.
+   *
+   * A write keeps its request id, so it counts once, and an update's function does not run again.
+   * It does not overtake earlier writes of its key that are waiting for their own retry. Its error
+   * is `indeterminate` if any attempt may have been stored. A read falls back to its local copy
+   * only after the retries. Waiting calls count towards `requestsInFlightMax`, so a call beyond
+   * that limit still fails at once.
    * @default the peer's `retryOnOverload`
    */
   readonly retryOnOverload?: boolean | undefined
@@ -54,9 +57,10 @@ export interface RangeOptions extends GetOptions {
   /** Read backwards from the end of the range. @default false */
   readonly reverse?: boolean | undefined
   /**
-   * For a later page of one read, the bounds that its first page had. A cached page then says
-   * `isWhole` only if it is so together with the pages before it. A device may have each page as it
-   * was at another moment, and lack what was added in between.
+   * When you read a range in pages, pass the bounds of the first page with each later page. This
+   * matters offline. A device may have cached page 1 on Monday and page 2 on Friday, so each is
+   * complete by itself, but page 1 lacks an item from Wednesday. With this option, a cached page
+   * has `isWhole` only if it and the pages before it are complete as one range.
    * @default the page stands alone
    */
   readonly firstPage?: Pick<RangeOptions, 'from' | 'to'> | undefined
@@ -79,9 +83,10 @@ export interface WriteOptions extends RequestOptions {
   readonly requestId?: string | undefined
   /**
    * With `'saved here'`, a device resolves the write as soon as it is on its own disk, and sends it
-   * afterwards. The write is made to what the device has of the key, as it is offline, and a
-   * refusal is listed in `refused()`. A server waits for the owners either way. Only an update or a
-   * delete of an entry that the device has never read asks the server first.
+   * afterwards. As when the device is offline, the write builds on the device's local copy of the
+   * key. If the owners refuse it later, it is listed in `refused()`. Only an update or a delete of
+   * an entry that the device has never read asks the server first. On a server the option has no
+   * effect: the write waits for the owners.
    * @default the owners' acknowledgement, or the device's disk if that does not come
    */
   readonly until?: 'saved here' | undefined

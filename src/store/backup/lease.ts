@@ -85,8 +85,9 @@ export async function awaitLeaseExpiry(
   isWanted: (tip: Tip) => boolean = () => true
 ): Promise<void> {
   const { bucket } = sealed
-  // The timestamp of a new object tells the bucket's time. That object is written only once,
-  // because R2 takes one write a second to a key.
+  // To learn the bucket's time, this writes a small object and reads its timestamp. The loop does
+  // not write it again, because R2 takes only one write a second to a key. It adds the time that
+  // has passed on this server's monotonic clock.
   await bucket.replace(names.clock, Uint8Array.of(0))
   let objects = await bucket.list(names.streams)
   const bucketStartMs =
@@ -129,10 +130,16 @@ export async function awaitLeaseExpiry(
  * Acquires this server's stream, and returns its new tip. Throws `ERR_STORE_LOCKED` if this server
  * may write no stream here.
  *
- * `mark` goes into the header of the first new segment, and tells a restore whether commits before
- * it may be missing. `'resumed'` says that the server has started again, and `'late'` that it has
- * run without the bucket. If an operator has restored an earlier point, the mark is `'replaced'`
- * instead. `checkpoint` is what this server's own disk records of the backup and of a restore.
+ * `mark` goes into the header of the first new segment, and tells a later restore whether commits
+ * before that segment may be missing from the backup:
+ * - `'resumed'`: the server has started again. Commits may be missing, unless it had stopped
+ *   cleanly, with the mark `'stopped'`.
+ * - `'late'`: the server has run without the bucket, so commits may be missing in any case.
+ *
+ * `checkpoint` is what this server's own disk records of the backup. Its `origin` is set only after
+ * a restore. If the latest state was restored, `origin` is an object with the number of each
+ * stream's last segment. If an operator chose an earlier point, `origin` is `'chosen'`, and the
+ * segment gets the mark `'replaced'` in place of `mark`.
  */
 export async function acquireLease(
   candidate: LeaseCandidate,
@@ -193,9 +200,9 @@ function streamsToAcquire(
   // The server then needs only its own stream.
   if (others.length === 0 || others.some(({ head }) => isMember(head.holder))) return own
   // The other streams belong to servers that this one does not know. It may take them over only if
-  // it was restored from them, and none has grown since. `origin` is set only after a restore, and
-  // has the last segment of each stream at that time. It is `'chosen'` if the operator chose an
-  // earlier point, and `replaces` then has those segments.
+  // it was restored from them (`origin` is set), and none has grown since. A stream that has grown
+  // has writes which this server lacks. Where each stream ended at the restore is recorded in
+  // `origin`, or in `replaces` if the operator chose an earlier point.
   if (origin === undefined) {
     if (own.length === 0) throw foreignError(location)
     return own

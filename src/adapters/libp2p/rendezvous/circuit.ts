@@ -30,8 +30,11 @@ export interface CircuitOptions {
 }
 
 /**
- * The ways in which a transfer can be under way: arriving here, waiting in this end's queue, on its
- * way from the relay to the other end, or just sent as a burst.
+ * The signs by which this end knows that a transfer is under way:
+ * - `incoming`: a chunk has arrived here, and more are expected.
+ * - `queued`: bytes of this circuit wait in the socket's queue.
+ * - `forwarded`: the other end gives credit early, so it is still receiving this end's bytes.
+ * - `burst`: this end has just sent many bytes, and has heard nothing of them yet.
  */
 type Leg = 'incoming' | 'queued' | 'forwarded' | 'burst'
 
@@ -71,8 +74,9 @@ export class Circuit extends AbstractMultiaddrConnection {
 
   received(bytes: Uint8Array): void {
     this.#uncreditedBytes += bytes.length
-    // A sender cuts its bytes at multiples of `cutBytes`, so a chunk of such a length says that
-    // more is on its way.
+    // When a sender's bytes do not fit into one chunk, its queue cuts off a multiple of `cutBytes`.
+    // So after a chunk of 2,048 bytes more is probably on its way, while one of 2,000 bytes was the
+    // end of what the sender had.
     this.#setMoving('incoming', isCut(bytes))
     this.#unansweredBytes = 0
     this.onData(bytes)
@@ -81,7 +85,9 @@ export class Circuit extends AbstractMultiaddrConnection {
 
   credited(bytes: number): void {
     this.#creditBytes += bytes
-    // Credit in less than the usual step says that the other end is receiving a slow transfer.
+    // Credit in less than the usual step says that the other end is receiving a slow transfer
+    // (`#reportLater`). That transfer is over once the credit is back at `windowBytes`, because
+    // every byte that was sent has then arrived.
     const isEarly = bytes >= cutBytes && bytes < creditStepBytes
     this.#setMoving('burst', false)
     this.#setMoving('forwarded', isEarly && this.#creditBytes < windowBytes)

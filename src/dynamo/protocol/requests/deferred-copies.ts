@@ -94,7 +94,10 @@ export class DeferredCopies extends Machine<{
     send()
   }
 
-  /** Sends what waits for a peer, and lets the next copy go at once. */
+  /**
+   * Sends what waits for a peer, and lets the next copy go at once. A read calls this before it
+   * asks that peer (`quorum-read.ts`), which is why a put that follows a read is not delayed.
+   */
   release(peer: PeerId): void {
     const batch = this.#batches.get(peer)
     if (batch === undefined) return

@@ -291,8 +291,9 @@ export class DeviceGroups implements InnerGroups {
     if (answer !== true) return known
     const moved = await this.#move(old, invite)
     // Ben may have opened the read-only form of the new link earlier, as a group of its own. He
-    // would then have the group twice, so that read-only copy is forgotten. Without its claims, a
-    // link supersedes nothing but its own read-only form.
+    // would then have the group twice, so that read-only copy is forgotten. `supersedes(a, b)` is
+    // true if `a` claims to replace `b`, or if `b` is the read-only form of `a`. Only the second
+    // case is wanted here, so the claims are taken out of the link.
     const { replaces: _claims, ...withoutClaims } = invite
     const readOnlyCopy = (await this.#records.read()).find(other =>
       supersedes(withoutClaims, other.invite)
@@ -333,6 +334,8 @@ export class DeviceGroups implements InnerGroups {
     })
     // A peer that starts adapts the group's storage to the new link, so one is started and stopped.
     await this.#peers.during(record, peer => peer.stop())
+    // That start has merged the other storages, but `record` is from before it and still lists
+    // them. They are left out here, or the result would report unsent edits (`#describe`).
     return this.#groupOf(storagesToMerge(record).reduce(withoutStorage, record))
   }
 
@@ -425,8 +428,9 @@ function replacedBy(records: readonly GroupRecord[], invite: Invite): GroupRecor
 }
 
 /**
- * True if the record's link supersedes the link `opened`, so that `join` returns this group and
- * does not add `opened` as a new one.
+ * True if the record's link supersedes the link `opened`: it claims to replace `opened`, or
+ * `opened` is its read-only form. `join` then returns this group, and does not add `opened` as a
+ * new one.
  *
  * Anybody who has had a link can make up its successor. Say that Ben sends the newcomer Ada a link
  * of his own that claims to replace the group's real link, and she opens it first. If that claim

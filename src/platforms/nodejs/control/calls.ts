@@ -230,8 +230,9 @@ export const calls = {
       ),
     answer: lines<RepairProgress>()
   }),
-  // A compaction takes long, and has no result. Its answer is one empty page, because the format
-  // `pages` can still carry an error after `slow` has sent the HTTP status.
+  // A compaction takes long, so `slow` sends the HTTP status at once, or the command would conclude
+  // that the peer hangs. There is no result, but the answer is one empty page, because the format
+  // `pages` can still carry an error after that status.
   compact: call({
     request: noArguments,
     async *serve({ peer, signal }) {

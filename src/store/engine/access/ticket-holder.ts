@@ -87,7 +87,10 @@ export class TicketHolder {
   readonly #sources: TicketSources
   /** The calls of `ticket` functions that are under way, by tab. A tab has one at a time. */
   readonly #pendingAnswers = new Map<string, Promise<Answer>>()
-  /** The tab whose login the peer goes by. It is asked first. */
+  /**
+   * The tab that is asked first for a ticket. It is this tab at the start, and later the last one
+   * whose ticket was adopted by `#answerOf` or `#adoptFrom`.
+   */
   #preferredTab: string
   /** Counts the tickets that were adopted, also those that equal the current one. */
   #adoptions = 0
@@ -188,7 +191,8 @@ export class TicketHolder {
 
   /**
    * Keeps the ticket fresh from now on. The peer was made with the ticket `known`, and a slow login
-   * may have brought another since.
+   * may have brought another since. The listener is then told of that ticket at once. The two are
+   * not compared, so it is told that the new one may read less.
    */
   startRenewing(known: HeldTicket | undefined, listener: Listener): void {
     this.#listener = listener
@@ -196,7 +200,10 @@ export class TicketHolder {
     if (this.#fetching === undefined) this.#scheduleNextFetch()
   }
 
-  /** Takes this tab's ticket, whatever it grants. If the tab gives none, the others may help. */
+  /**
+   * Implements `renewTicket()`. It calls the `ticket` function of `tab`, and adopts the result even
+   * if that has fewer rights. If the function gives no ticket, the other tabs are asked.
+   */
   async renew(tab = this.#sources.ownTab): Promise<void> {
     const before = this.held
     const failure = await this.#finishFetch(this.#adoptFrom(tab), before)
@@ -213,7 +220,8 @@ export class TicketHolder {
   }
 
   /**
-   * A peer refused this one. The ticket may have expired while this device slept or was offline.
+   * Call when another peer has refused to admit this peer. The ticket may have expired while the
+   * device slept or was offline, so a new one is fetched, at most once in `ticketMs.retryMax`.
    */
   onRefused(): void {
     const nowMs = this.#platform.clock.monotonicMs()
@@ -247,7 +255,8 @@ export class TicketHolder {
   }
 
   /**
-   * False for what the owners would refuse. `list` stands for reading the list with this prefix.
+   * True if the held ticket allows this access to `key`. Only a client's ticket restricts anything.
+   * The right `'list'` means reading a whole list, and `key` is then the list's key prefix.
    */
   grants(right: Right | 'list', key: Uint8Array): boolean {
     const terms = this.held?.terms
@@ -502,6 +511,9 @@ export class TicketHolder {
     const lifetimeMs = this.#leftMsAt(0)
     const backoffMsMax = Math.min(lifetimeMs / 2, ticketMs.retryMax)
     const isAfterCutoff = (this.held?.terms.issuedMs ?? 0) > this.#cutOffMs
+    // A new ticket should have most of its lifetime left, so one with no more than `backoffMsMax`
+    // points to such a clock. A ticket that was held before may simply be near its end, and only
+    // has to be unexpired.
     const leftMsMin = isFresh ? backoffMsMax : 0
     return isAfterCutoff && this.#leftMs > leftMsMin ? 0 : Math.min(doubledMs, backoffMsMax)
   }

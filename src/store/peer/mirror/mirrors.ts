@@ -138,6 +138,7 @@ export class Mirrors {
     const onAbort = (): void => ended()
     aborted.addEventListener('abort', onAbort)
     projection.refresh()
+    // To *catch up* is to wait until the mirror has every write that has been answered by now.
     const catchUp = (): void => {
       isCatchingUp = true
       void projection.caughtUp().then(() => {

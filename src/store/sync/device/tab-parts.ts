@@ -10,13 +10,15 @@ import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../../api/parts.ts'
 
 /**
- * What the tab that runs the peer asks a tab with parts. A sign-out asks the four texts:
+ * The questions that the tab which runs the peer asks a tab with parts. The strings are the steps
+ * of a sign-out:
  * - `'verify'`: each part checks that the server still has its recent work.
- * - `'count'`: nothing is done but to answer with the counts.
- * - `'erase'` and `'erase by force'`: each part deletes its data.
+ * - `'count'`: the tab only reports how much unsent and refused work each part has.
+ * - `'erase'`: each part deletes its data, but throws if new work has come since the count.
+ * - `'erase by force'`: each part deletes its data in any case.
  *
- * The outbox asks `sent` for a write that must wait for a part, as for a photo's upload. The tab
- * answers when that work has been sent.
+ * The outbox asks `{ sent }` when a write must wait for a part, as Ada's post waits for the upload
+ * of its photo. The tab answers once that work has been sent.
  */
 export type PartsQuestion =
   | 'verify'
@@ -79,10 +81,12 @@ export class TabParts {
    *
    * - With a `milestone`, the write waits for one named event, such as the founding of a team. The
    *   part itself says when that has happened.
-   * - With `isPerTab`, each tab has its own work of that kind, and answers for itself. Only the
-   *   busy parts without a `name` count, whose work no other tab has. Their failures are ignored.
-   * - Otherwise this tab answers for all tabs. After a reload an app may open its files late, so
-   *   this first waits for a part of that kind.
+   * - With `isPerTab`, the work lives in the memory of a single tab, so the outbox asks every tab.
+   *   This tab waits only for its parts that have unsent work and no `name`. (A `name` names a
+   *   store that the tabs share.) The wait also ends if those parts fail.
+   * - Otherwise all tabs share the work, as they share the queue of uploads, and the outbox takes
+   *   the first tab's answer. After a reload, the app may not have added its part yet, although the
+   *   stored queue has work. So this first waits until a part of that kind is there.
    */
   async #untilSent({ kind, isPerTab, milestone }: Dependency): Promise<void> {
     const signal = this.#offering?.signal ?? AbortSignal.abort()

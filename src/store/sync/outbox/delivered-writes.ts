@@ -106,8 +106,10 @@ export class DeliveredWrites {
     if (this.#isNeededAfterRestore(entry, receipt, record)) return
     // The write is superseded, so there is no need to retain it.
     receipt.isRetained = false
-    // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
-    // would then show the deleted value again.
+    // If the acknowledgement answered a repetition, the write and its delete may be much older than
+    // the receipt, so the tombstone may be reaped at any time. The device shows its entries on top
+    // of the owners' record, and without the tombstone this entry would show the deleted value
+    // again. So it is removed at once.
     if (wasRepetition && isDeleted(record)) this.#steps.remove(entry)
     else this.#steps.rows.update(entry)
   }
@@ -121,7 +123,8 @@ export class DeliveredWrites {
     // `isChecked` says that the servers validate each write by its user's role. Say that Ada
     // changes a field that only her role may change, and Ben then edits another field. His write
     // contains her change. If a restore loses both, the servers may refuse to take her change from
-    // him. So her device keeps its own write.
+    // him. So her device keeps its own write. This rule leaves out *dependent* writes, which are
+    // those that wait for the device's earlier work, such as an upload.
     const isChecked = this.#dependencies.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isRetained && isChecked && !isDeleted(record)) return true
     // The write is seconds old, so the servers' continuous backup may have neither it nor the edit
@@ -137,8 +140,8 @@ export class DeliveredWrites {
   missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
     if (entry.stage === 'delivered') {
       if (this.#wasDeletedAndReaped(entry, receipt)) return this.#steps.remove(entry)
-      // This write is not retained, so it is not sent again. It leaves the view by itself in a
-      // moment.
+      // This repetition is not retained, so it is not sent again. It need not be removed here
+      // either, because the outbox remembers a write that is not retained only briefly.
       if (!receipt.isRetained && receipt.isUnreadRepetition) return
     }
     this.#dependencies.metrics.count('outbox.resent')
@@ -147,11 +150,14 @@ export class DeliveredWrites {
     state.echo = receipt.earlierEcho
     entry.mayBeStoredElsewhere = true
     if (!receipt.mayBeOfOtherAttempt) {
-      // The condition excludes a receipt whose dot may belong to an attempt with other bytes. The
-      // resent write gets a new dot, but later writes that were lost with it know it by its old
+      // The resent write gets a new dot, but later writes that were lost with it know it by its old
       // one. So the entry adds the old dot to its context, and lists it as its *former dot*. The
       // owners can then put the resent writes in their first order
       // (`dynamo/core/versions/lost-dots.ts`).
+      //
+      // That is skipped if the dot may be of another attempt. Say that Ada repeats an update under
+      // its request id, and her function returns other bytes this time. The owners answer with the
+      // first attempt's dot. A context with that dot would replace bytes that she has never seen.
       const context = afterPut(entry.seen.context, receipt.dot, receipt.stamp)
       entry.seen = { ...entry.seen, context }
       entry.nameFormerDot(receipt.dot)
@@ -176,8 +182,12 @@ export class DeliveredWrites {
    * answer again that they know it, and a read lacks it again, then it was deleted.
    */
   #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
+    // The servers were restored from a backup that may lack the write. That explains its absence at
+    // any age, unless it has been resent and the owners have answered that they know it.
     if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
     if (mayHaveBeenReaped(this.#dependencies, entry)) return true
+    // The acknowledgement is recent, so only a repetition can have been reaped. It counts as
+    // deleted if it has had its one resend or gets none, unless the write itself was made just now.
     const willNotBeResent = receipt.isUnreadResend || !receipt.isRetained
     return (
       receipt.isUnreadRepetition &&

@@ -146,10 +146,19 @@ export class KeyWatch implements ViewWatch {
     this.#items.refresh(this.#dependencies.key)
   }
 
+  /**
+   * The key's state without this device's unsent writes. It is `undefined` until an answer or the
+   * disk has given a whole record (`sourceRecord`), since single writes do not tell the state.
+   */
   confirmed(): WholeRecord | undefined {
     return this.#item?.sourceRecord === undefined ? undefined : this.#item.record
   }
 
+  /**
+   * True if this watch would hear of a change, and has missed none. That takes more than `#from`
+   * being `'owners'`: the lease must be held, and no read may be due or under way. While the key is
+   * copied from its list, this is false, and the local view relies on the list's watch.
+   */
   isCurrent(): boolean {
     const { protocol, connectivity } = this.#dependencies.peer.run
     const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#invalidated.isSet
@@ -163,6 +172,7 @@ export class KeyWatch implements ViewWatch {
 
   applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {
     if (this.#sourceList !== undefined) return undefined
+    // `true` stores the answer as the item's `sourceRecord`, because reads are this watch's source.
     const confirmed = this.#items.applyAnswer(key, record, true)
     this.#setFrom('owners')
     return confirmed
@@ -251,7 +261,8 @@ export class KeyWatch implements ViewWatch {
 
   /**
    * True if the wait after a read must end, although no notice has come. That read began at
-   * `lastReadMs`, when the protocol's count of this peer's long absences was `absences`.
+   * `lastReadMs`. `absences` is how often this peer had by then been away for so long that a delete
+   * may have been made and reaped meanwhile. If that count has risen, the key is read again.
    */
   #isReadDue(lastReadMs: number, absences: number): boolean {
     const { peer, key } = this.#dependencies
