@@ -149,7 +149,7 @@ export interface TransportSet {
   readonly early?: EarlyDial | undefined
   /** How often gossipsub repairs its mesh. Messages do not wait for that. @default 1000 */
   readonly gossipHeartbeatMs?: number
-  /** Most connections by default. */
+  /** This platform's default limit on the number of connections. */
   readonly connectionsMax: number
   /** Runs a function once, after the events of this turn (a macrotask). */
   afterTurn(run: () => void): void

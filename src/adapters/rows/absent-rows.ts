@@ -50,7 +50,7 @@ export class AbsentRows {
     this.#storage = storage
   }
 
-  /** True when there is certainly no such row. */
+  /** True if the key is among the absent rows: the storage certainly has no row for it. */
   has(key: Uint8Array): boolean {
     return this.#filter?.mayHave(key) === false
   }

@@ -9,10 +9,11 @@
  * servers ahead of that work, as when a backup of the device is imported. It is then *blocked*:
  * back ends leave it alone until the device calls `unblock`.
  *
- * Each write has the whole entry, so additions are batched. The first `add` opens a batch, and
- * later ones join it until the previous batch has finished its *flush*: the wait until work that
- * only this tab has, such as typed text, is in the outbox. The batch then does its own flush, and
- * is written once.
+ * Some earlier work, such as text that Ada has just typed, is still only in this tab's memory. So
+ * before an action is written, a *flush* waits for that work to reach the outbox.
+ *
+ * Each write has the whole entry, so actions are added in batches, with one flush and one write for
+ * each batch. Flushes run one at a time. Actions that are added during a flush form the next batch.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'
@@ -142,7 +143,9 @@ export class Inbox {
   }
 
   /**
-   * Updates the inbox. `change` returns its argument if there is nothing to write.
+   * Updates the inbox. `change` returns its argument if there is nothing to write. `added` are the
+   * actions that `change` is to add. They only help to decide how long the call waits
+   * (`optionsFor`).
    *
    * The write also removes `waitsFor` from the actions that have reached the server. Say that Ada's
    * first action waited for a photo, and both were sent. She then adds a video. If that action

@@ -17,9 +17,9 @@ export interface Person {
    */
   readonly name: string
   /**
-   * Is there with the option `history`: true if the person's own key has signed `name`. Any member
-   * can have written an unsigned name. Two people can sign the same name, so only `id` tells them
-   * apart.
+   * This field is set only with the option `history`. It is true if the person's own key has signed
+   * `name`. Any member can have written an unsigned name. Two people can sign the same name, so
+   * only `id` tells them apart.
    */
   readonly isNameSigned?: boolean
   /** True for the user of this device. */
@@ -29,11 +29,14 @@ export interface Person {
   /** False after the person was removed from the group. */
   readonly isMember: boolean
   /**
-   * Is there once the group uses roles, unless the person was removed. Until then, `isOwner` tells the
-   * owner from the members.
+   * This field is set once the group uses roles, unless the person was removed. In a group without
+   * roles, `isOwner` tells the owner from the members.
    */
   readonly role?: Role
-  /** Is there with `role`: her ids from before she locked a device out. `personOf` takes them too. */
+  /**
+   * The person's ids from before she locked a device out. `personOf` takes them too. This field is
+   * set whenever `role` is.
+   */
   readonly formerIds?: readonly string[]
 }
 
@@ -114,9 +117,9 @@ export interface InvitationLink {
 /** The result of `groups.people.lockOut`. */
 export interface LockoutResult {
   /**
-   * The ids of the groups in which the lost device stays, until somebody replaces their link. Such
-   * a group has no owner, or she has only its read-only link, or a thief was quicker or has misled
-   * this device.
+   * The ids of the groups in which the lost device stays, until somebody replaces their link. That
+   * happens if the group has no owner, or if the user has only its read-only link. It also happens
+   * if a thief has locked the user out first, or has led this device to a link of his own.
    */
   readonly unlockable: readonly string[]
 }
@@ -236,11 +239,13 @@ export interface People {
    * A link to `page` that gives another device all the user's groups, also later ones. She can save it
    * against a lost phone. Only `lockOut` takes it back, so it is for herself alone. The call needs a relay.
    *
-   * Her keyring is stored at the relay where it began, and at up to four relays of her groups. A
-   * saved link names the relays of its day, so she needs a new link before all of those are
-   * switched off. An app with the option `relays` asks only those relays. There a saved link
-   * outlasts a change of the option once one of her devices has visited, or while the option also
-   * names the old relay.
+   * The link opens her *keyring*, the list of her groups. The keyring is stored at the relay where
+   * it was created, and at up to four relays of her groups. A link names the relays that were in
+   * use when it was made, so she needs a new link before all of those are switched off.
+   *
+   * An app with the option `relays` asks only the relays in that option. If you change the option,
+   * a saved link works while the option also names the old relay, or once one of her devices has
+   * opened the changed app.
    *
    * @example const secretLink = await groups.people.deviceLink(location.href)
    */
@@ -304,8 +309,8 @@ export interface People {
    */
   unsentEdits(groupId: string): Promise<UnsentEdits>
   /**
-   * Gives those edits up, so ask the user first. The copy of a removed person still shows them,
-   * and her `groups.forget` still needs `force`.
+   * Discards the edits that `unsentEdits` lists, so ask the user first. The copy of a removed
+   * person still shows them, and her `groups.forget` still needs `force`.
    *
    * @example await groups.people.discardUnsentEdits(group.id)
    */
@@ -319,8 +324,9 @@ export interface People {
    */
   readEdits(groupId: string, file: Blob): Promise<readonly UnsentEdit[]>
   /**
-   * Makes those edits as new writes of the owner. Data types merge, and a plain value that conflicts
-   * becomes a sibling. An edit counts once, however often it is accepted.
+   * Applies the edits in a file of `unsentEdits`, as new writes of the owner who calls it. Data
+   * types merge, and a plain value that conflicts becomes a sibling. An edit counts once, however
+   * often it is accepted.
    *
    * @throws StoreError the errors of `readEdits` and of `put`. It is safe to call again
    * @example const accept = (file: Blob) => groups.people.acceptEdits(group.id, file)

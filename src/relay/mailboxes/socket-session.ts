@@ -12,8 +12,8 @@
  * The socket has no frame for a refusal. The relay closes it, and the member repeats her request by
  * HTTP, where she is told the reason.
  *
- * An append is a compare-and-swap. Writers who have lost one queue for their *turn* to append
- * (`writer-queues.ts`).
+ * An append is a compare-and-swap. A writer who has lost that race joins a queue, and waits for her
+ * *turn* to append (`writer-queues.ts`).
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'

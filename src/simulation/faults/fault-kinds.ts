@@ -83,11 +83,10 @@ export const damagingKinds: readonly FaultKind[] = [
 ]
 
 /**
- * The outcomes that the report counts beside the faults, and that many seeds together must each
- * reach at least once. `evicted`: an absent member is evicted. `refused`: a peer of another
- * configuration is refused. `reaped`: a tombstone is reaped. `discarded`: a returning peer discards
- * a copy that the others have deleted and reaped meanwhile. `visitors`: short-lived peers write one
- * key.
+ * The outcomes that the report counts beside the faults. Over many seeds, each outcome must occur
+ * at least once. `evicted`: an absent member is evicted. `refused`: a peer of another configuration
+ * is refused. `reaped`: a tombstone is reaped. `discarded`: a returning peer discards a copy that
+ * the others have deleted and reaped meanwhile. `visitors`: short-lived peers write one key.
  */
 export const consequences = ['evicted', 'refused', 'reaped', 'discarded', 'visitors'] as const
 

@@ -68,8 +68,8 @@ export const clog: FaultAction = scene =>
   })
 
 /**
- * Gives a peer low bandwidth or high latency for a while. Most runs use small values, so the link
- * is slower than any real one.
+ * Gives a peer low bandwidth or high latency for a while. Most runs store only small values, which
+ * a real link would hardly delay. So this link is slower than any real one.
  */
 export const slowLine: FaultAction = scene => {
   const peer = drawRunning(scene)?.peer
@@ -102,6 +102,7 @@ function onLink(scene: FaultScene, act: (from: PeerId, to: PeerId) => string): s
 function flap(scene: FaultScene, from: PeerId, to: PeerId, times: number): void {
   const { network, time } = scene.cluster
   if (times === 0 || scene.isOver()) return network.unblock(from, to)
+  // `true` makes the cut abrupt, so both peers notice it at once.
   if (times % 2 === 0) network.block(from, to, true)
   else network.unblock(from, to)
   time.after(50 + scene.random.below(1000), () => flap(scene, from, to, times - 1))

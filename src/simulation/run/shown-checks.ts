@@ -6,7 +6,7 @@
  * The check applies only without disk faults, and only between two starts of a peer: a key that was
  * shown just before a crash need not be on disk. That period is the peer's *run*, and is identified
  * by its `ringPeer` object. That object is the peer's protocol state, which each start makes anew.
- * So does the return of an unmounted disk, although the process goes on.
+ * A new run also begins when an unmounted disk returns, although the process goes on.
  *
  * One failure is excused. Ben deletes a key, and Ada's peer *hands over* the tombstone to new
  * owners. It keeps no cached copy of a delete, so it need not know that key any more.

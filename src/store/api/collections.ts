@@ -63,24 +63,31 @@ export interface DataTypeCollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
   readonly of: DataType<Value> | Encrypted<DataType<Value>>
   /**
-   * A synchronous Standard Schema (zod, valibot, arktype). A write must add no fault to its entry.
-   * An entry that has one is read with its `issues`. With a codec, one of the wrong type is unreadable.
+   * A synchronous Standard Schema (zod, valibot, arktype). A write is refused if it adds a
+   * violation of the schema to its entry. An entry that violates the schema already is read with
+   * its `issues`. In a collection with a codec, an entry of the wrong type is unreadable.
    * @default none
    */
   readonly schema?: StandardSchemaV1 | undefined
   /** Stored with each entry. It never goes down when an older client edits the entry. @default 1 */
   readonly version?: number | undefined
   /**
-   * Fills in an entry of an older version when it is read. It is called again when an edit of the
-   * old app arrives late, and with trial values, to find the fields that it reads. An old app can no
-   * longer edit those. So let it depend on its arguments alone. If its result does not fit the
-   * type, the read fails with `ERR_VALUE_MALFORMED` and the field's name.
+   * Fills in an entry of an older version when it is read. If its result does not fit the type, the
+   * read fails with `ERR_VALUE_MALFORMED` and the field's name.
+   *
+   * An old app can no longer edit the fields that this function reads. If it fills `cents` from
+   * `euros`, a later edit of `euros` would otherwise never be seen.
+   *
+   * Let it depend on its arguments alone, because it is called more than once: with trial values,
+   * to find the fields that it reads, and again when an edit of the old app arrives late.
    */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
   /**
    * Is called before a write is shown or stored, and the call fails with what it throws. The
-   * collections of a model have one. If it refuses a `put` that restates an entry, it is asked
-   * again with a write that states nothing.
+   * collections of a model have one.
+   *
+   * A `put` of an unchanged value writes all fields again. If the check refuses that, it is called
+   * once more, with a write that touches no field.
    * @default none
    */
   readonly check?: EntryCheck | undefined
@@ -260,14 +267,19 @@ export interface Collection<Value> extends CollectionReads<Value> {
       | [context: ContextInput, value: Value, options?: PutOptions | undefined]
   ): Promise<PutResult>
   /**
-   * Calls `change` and writes its result. If a live value of this tab shows the entry, `change` gets
-   * that value within the call. Otherwise, and with the option `r` or `requestId`, it is called when
-   * the entry has been read, so `{ r: 1 }` gives it the server's value while the device is connecting.
-   * Without those options it runs a second time only if the device was connecting, and somebody has
-   * since deleted what it edits, or changed a value that is stored in one piece, as a codec's is. Fails with
-   * `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it
-   * cannot be read. If the result is the value that the owners have of a data type, nothing is
-   * written, and the call answers with `w: 0`.
+   * Calls `change` and writes its result. If the entry is of a data type, and the owners have that
+   * very value already, nothing is written, and the call answers with `w: 0`.
+   *
+   * If a live value of this tab shows the entry, `change` gets that value within the call.
+   * Otherwise the entry is read first. The options `r` and `requestId` always cause that read, so
+   * `{ r: 1 }` gives `change` the server's value even while the device is connecting.
+   *
+   * Without those options, `change` runs a second time only if the device was connecting and its
+   * value proves outdated: somebody has deleted what `change` edits, or has changed a value that is
+   * stored in one piece, as a codec's is.
+   *
+   * Fails with `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with
+   * `ERR_VALUE_MALFORMED` if the entry cannot be read.
    *
    * @example await likes.update('post', (count = 0) => count + 1)
    */
@@ -342,9 +354,10 @@ export interface DataTypeCollection<Value> extends Omit<
    */
   in(group: string): DataTypeCollection<Value>
   /**
-   * Gives the entry this value. Over a record or a map, it states only what differs from the
-   * device's copy, or everything if nothing differs. Offline, it is merged later with an entry that
-   * this device has never read.
+   * Gives the entry this value. For a record or a map, it writes only the parts that differ from
+   * the device's copy, so concurrent edits of other parts survive. If nothing differs, it writes
+   * all parts again. If the device is offline and has never read the entry, the value is merged
+   * with the stored entry later.
    *
    * @example await items.put('milk', { title: 'Milk', done: false })
    */

@@ -11,7 +11,8 @@
  * key. The functions here are pure functions of two of its fields. `invite` is the current link.
  * `movingFrom` has an entry for each storage from an earlier link: the invite that the storage is
  * named after. Say that Ben has joined at link A, and the group has moved to B and then to C. His
- * `invite` is C, and `movingFrom` is `[{ ...A, leftLinks: [B, A] }]`.
+ * `invite` is C, and `movingFrom` is `[{ ...A, leftLinks: [B, A] }]`. His storage is still named
+ * after A. Its label is A, B or C, depending on the link under which a peer has last run on it.
  *
  * There are three kinds of entry:
  *
@@ -65,7 +66,10 @@ export function leftLinksOf(group: MovingGroup): readonly Invite[] {
   return keptStorageOf(group)?.leftLinks ?? []
 }
 
-/** Returns the names of the group's other storages, which have yet to be merged and deleted. */
+/**
+ * Returns the entries of the group's other storages, which have yet to be merged or set aside, and
+ * then deleted.
+ */
 export function storagesToMerge(group: MovingGroup): readonly LeftStorage[] {
   const kept = keptStorageOf(group)
   // A device whose current link is read-only cannot merge a storage that was used with a full link.
@@ -109,8 +113,10 @@ export function afterSettingAside(group: MovingGroup): readonly LeftStorage[] {
 }
 
 /**
- * Marks each storage of a full link as set aside, and lists the links that its label may name. An
- * entry that has no `leftLinks` of its own gets its own link and those of the other entries.
+ * Marks each storage of a full link as set aside. To save its edits, a peer must later open that
+ * storage, and must be told every link that the storage's label may name. `setAsideLinks` lists
+ * them. For the kept storage they are its `leftLinks`. A second copy has no such list, so it gets
+ * the link that it is named after, and the `leftLinks` of the other entries.
  */
 function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
   const links = storages.flatMap(left => left.leftLinks ?? [])
@@ -127,11 +133,13 @@ function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
  * record keeps its storage, since the app may be using it.
  */
 export function afterMeeting(arriving: MovingGroup, twin: MovingGroup): readonly LeftStorage[] {
-  // If the twin has no kept storage, its data is in the storage that is named after its current
-  // link, and no entry lists that storage. An entry is added for it, so that it is merged into the
-  // arriving group's kept storage. None is needed if the twin has a kept storage, which
-  // `twin.movingFrom` lists. Nor is one needed if the arriving group has no kept storage, because
-  // the group then simply goes on with the twin's storage.
+  // Say that the arriving record has a kept storage named A, and the twin has joined at link B and
+  // never moved. The twin's data is in the storage named B, which no entry lists. So an entry for B
+  // is added, and the next start merges B into A.
+  //
+  // `hasOwnEntry` is true where no entry need be added. If the twin has a kept storage, then
+  // `twin.movingFrom` lists it already. If the arriving record has none, the group simply goes on
+  // with the twin's storage.
   const hasOwnEntry = keptStorageOf(twin) !== undefined || keptStorageOf(arriving) === undefined
   const movingFrom = [
     ...arriving.movingFrom,

@@ -41,8 +41,10 @@ import { ceilingAt } from '../../core/ceiling.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /**
- * `tick` is how often the checkpoint is checked, `checkpoint` is the most time in contact that a
- * crash can lose, and `margin` is the time for a put's hints to become durable.
+ * Every `tick`, this peer checks whether its checkpoint is stale. The checkpoint is stale once the
+ * cluster time has advanced by `checkpoint`, at the latest, which bounds what a crash forgets.
+ * `confirmedMs` stays `margin` behind the finished puts, so that their hints have time to reach the
+ * disk.
  */
 const absenceMs = { tick: 5000, checkpoint: 300_000, margin: 2000 } as const
 
@@ -174,8 +176,11 @@ export class Absence extends Machine<AbsenceDependencies> {
   }
 
   /**
-   * Ends the doubt. The cluster time that members reported when the doubt began may be old by now.
-   * So this peer dates no write with a cluster time until a member has reported it again.
+   * Ends the doubt: this peer knows all deletes up to its present cluster time.
+   *
+   * That time has stood still during the doubt, so the other members may be ahead by now.
+   * `ClusterTime` notices that it was stopped, and stamps no write with a cluster time until a
+   * member has reported one again.
    */
   decided(): void {
     this.rejoin = undefined
@@ -251,7 +256,9 @@ export class Absence extends Machine<AbsenceDependencies> {
     // it was away. It learns the missed deletes when it catches up with another member, which sends
     // it their graves.
     if (member === undefined || isFullyReplicated(routing.ring())) {
-      // After a suspension, no member has reported the cluster time yet.
+      // If a silence has raised the doubt, as after a laptop's sleep, `reportedMs` is only this
+      // peer's own time. It must not be passed to `follow`, which would take it for the report of
+      // another member.
       if (reportedMs > time.latestMs) time.follow(reportedMs)
       return this.decided()
     }

@@ -37,7 +37,7 @@ type Signed<Payload> = Payload & Signature
 
 /** What members tell each other of their lists. */
 export interface ListUpdate<Statement> {
-  /** The statements, under the name that the message `cutoffs` has for them. */
+  /** The statements. The field is named after the one in the wire message `cutoffs`. */
   readonly notes: readonly Statement[]
   readonly digests: Uint8Array
   /** True if these digests are the reply to the receiver's digests, and so need no reply. */
@@ -263,7 +263,7 @@ export class SignedList<
   /**
    * A statement stays valid when its issuer's ticket expires or is revoked. A member that joins
    * later checks all statements for the first time. If it refused those of a former operator, it
-   * would let the peers in that this operator has revoked.
+   * would admit the peers that this operator has revoked.
    */
   #isValid(statement: Signed<Payload>): boolean {
     const { configuration, verifier } = this.#options

@@ -54,8 +54,9 @@ export interface Greeting {
    */
   readonly backupAgeMs?: number
   /**
-   * The time spans whose writes the recent restores have lost, with each time given as its age. See
-   * `lostSpansMs` in `store/support/restore-mark.ts`.
+   * A restore loses the writes between its backup and itself. This lists those spans for the recent
+   * restores: the age of a backup, the age of its restore, the age of the next backup, and so on.
+   * The last span ends at `restoredAtMs`. See `lostSpansMs` in `store/support/restore-mark.ts`.
    */
   readonly lostAgesMs?: readonly number[]
   /** The negotiated wire version, once the hello is accepted. */

@@ -153,8 +153,9 @@ export class KeyIndex extends Machine {
   }
 
   /**
-   * Call when the key's row is about to change. `isDoubtful` says that its index row, which has the
-   * record's hash on disk, did not match `before`, so the Merkle hash may be wrong.
+   * Call when the key's row is about to change. `before` and `after` are its old and new contents.
+   * `isDoubtful` says that the hash in the key's index row was not the hash of `before`. The
+   * partition's Merkle hash may then be wrong, and is computed again.
    */
   change(
     key: Uint8Array,

@@ -157,7 +157,8 @@ export class PartitionHashes extends Machine<{
   }
 
   /**
-   * Call when the partition's index rows were counted. `isRight` is false if that changed the hash.
+   * Call when the partition's index rows were counted. `isRight` is false if their sum has shown
+   * that the earlier hash was wrong.
    */
   counted(partition: number, isRight: boolean): void {
     if (!isRight) this.trailers?.distrustTrailer(partition)

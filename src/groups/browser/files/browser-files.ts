@@ -138,6 +138,8 @@ class BrowserFiles implements FeatureHooks {
     },
     add: async (peer, files, values) => {
       const isReferredTo = referenceTest(values)
+      // All these files count as unsent (`true`). So all are added if some value cannot be searched
+      // for references, as when it is encrypted.
       for (const [name, blob] of files)
         if (isReferredTo(name, true)) await this.#running.get(peer)?.addEncrypted(name, blob)
     },

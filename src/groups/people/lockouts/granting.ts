@@ -81,7 +81,8 @@ function idsLinkedByCards(
 }
 
 /**
- * Returns everybody but the person who asks. An owner goes only if her key has signed the request.
+ * Returns the plan's people without the ids that have signed the request, and without `linkedIds`,
+ * under which the thief may be hiding. An owner is dropped only if her own key has signed.
  * Otherwise the thief could link Ada's id to Ben, the owner, and have Ben drop himself.
  */
 function peopleWhoStay(

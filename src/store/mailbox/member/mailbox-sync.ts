@@ -64,7 +64,10 @@ type RoundKind = 'merge' | 'merge and upload'
 export interface SyncListener {
   /** The state has changed. */
   changed(): void
-  /** The mailbox may lack entries that it had. */
+  /**
+   * The mailbox may lack entries that it had. The listener then stops counting this device's own
+   * writes as uploaded, unless another mailbox is synced.
+   */
   lostEntries(): void
 }
 
@@ -167,7 +170,7 @@ export class MailboxSync {
     if (this.#listedWallMs === undefined || this.#isInRound) return
     // After an import, or a sync with a member who is online, this replica may know that it has all
     // of the group's data, although no entry has changed. An upload then marks the mailbox as
-    // complete too.
+    // *whole*, which says that the mailbox has all of that data too.
     if (this.#state === 'synced' && canMarkWhole(this.#exchange)) this.#scheduleUpload()
     const ageMs = Math.abs(this.#exchange.run.clock.wallMs() - this.#listedWallMs)
     const hasMissedPoll = ageMs >= 2 * syncMs.poll
@@ -217,11 +220,12 @@ export class MailboxSync {
         this.#start('merge')
         break
       case 'unopened':
-        // After a failure, the retry lists the mailbox anyway.
+        // A socket has failed to open, so the mailbox is listed without it. If the last round has
+        // failed, its retry will do that anyway.
         if (this.#failures === 0) this.#relist()
         break
       case 'lost':
-        // The relay may have been restarted with a higher quota.
+        // An open socket has closed. The relay may have been restarted with a higher quota.
         this.#rounds.appender.forgetCapacities()
         this.#invalidateListing()
     }
@@ -333,7 +337,8 @@ export class MailboxSync {
   async #round(kind: RoundKind): Promise<boolean> {
     const { known, run } = this.#exchange
     const { differences } = this.#rounds
-    // The gate confirms that this peer's invite link is still the group's newest.
+    // A group whose invite link can be replaced has a *gate*, which keeps the peer offline until it
+    // knows that its link is still the newest. The round waits for that too.
     if (run.options.gate !== undefined) await run.options.gate.pass()
     const wasEmpty = known.checkpoint.names.length === 0
     if (this.#needsListing) {
@@ -356,8 +361,10 @@ export class MailboxSync {
       return canMarkWhole(this.#exchange)
     }
     if (this.#state !== 'full' && this.#failures === 0) this.#setState('syncing')
-    // This device knew no segment of the mailbox, as when the app has changed its relay or secret.
-    // Its writes may be marked as uploaded, but that was to another mailbox, so the mark must go.
+    // The peer stores one flag which says that all its own writes are in a mailbox, but not in
+    // which. Say that Ada's writes were uploaded, and the app then changes its relay or secret. Her
+    // device knows no segment of the new mailbox, which lacks her writes, yet the flag is still
+    // set. `lostEntries` clears it.
     if (wasEmpty) this.#listener.lostEntries()
     // A round that only merges leaves the upload to the next round.
     return kind === 'merge' || this.#upload()

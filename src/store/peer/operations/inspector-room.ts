@@ -29,7 +29,7 @@ interface Report {
   readonly hints: readonly string[]
 }
 
-// These three bounds keep a report within the 1,024 bytes of a visitor's state.
+// The first three bounds keep a report within the 1,024 bytes of a visitor's state.
 const mintingIdsMax = 8
 const askedKeyBytesMax = 192
 const hintsMax = 24

@@ -296,6 +296,7 @@ export class LocalView {
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
     if (this.#dependencies.protocol.isFullReplica) return undefined
+    // `true` marks the copy as an own write, which the cache evicts early unless its key was read.
     return this.#dependencies.protocol.holds(key) ? undefined : this.cache.add(key, record, true)
   }
 

@@ -22,7 +22,7 @@ export interface WaitLimits {
 export interface KeyLock {
   /** Lets the next action begin. */
   readonly release: () => void
-  /** Waits for the lock if it has been released. True if it had been. */
+  /** Takes the lock again after `release`. Resolves to false if the lock was still held. */
   reacquire(): Promise<boolean>
 }
 

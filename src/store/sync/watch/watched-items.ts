@@ -145,7 +145,8 @@ export class WatchedItems {
    */
   applyAnswer(key: Uint8Array, record: WholeRecord, isFromSource: boolean): WholeRecord {
     const item = this.#itemOf(key)
-    // `order` describes the record here: `'newer'` means that the answer is behind it.
+    // `order` describes the record in memory, not the answer. So `'older'` is the usual case, in
+    // which the answer brings news, and `'newer'` means that the answer is behind.
     const order = compareRecords(item.record, record)
     // After a reap, a key begins a fresh history. So an earlier state of the same history cannot
     // come from a reap, and is ignored however old the record here is.
@@ -244,9 +245,10 @@ export class WatchedItems {
   }
 
   /**
-   * True if this record cannot have been deleted without a trace, because no tombstone for it can
-   * have been garbage-collected (*reaped*) yet. An owner that answers without the record then lags,
-   * or has lost it, and the record stays on the screen. That holds in three cases:
+   * True if the record should stay on the screen although an owner has answered without it. That
+   * owner may lag, or may have lost the record. Or the key was deleted, and its tombstone has been
+   * garbage-collected (*reaped*). This last explanation is ruled out, or not yet believed, in three
+   * cases:
    *
    * - The device has learned the record recently, and has not been away for long since.
    * - The device still has to hand the record to an owner.
@@ -336,7 +338,10 @@ export class WatchedItems {
 /** The most items that are reviewed in one task. Many may expire together. */
 const reviewsAtOnce = 512
 
-/** Two records with the same writes look different if only one knows which of them are hidden. */
+/**
+ * True if callers see the same in both records. Having the same writes is not enough. One record
+ * may know that a sibling is superseded, and hide it, while the other still shows it.
+ */
 function looksTheSame(a: WholeRecord, b: WholeRecord): boolean {
   return isSameState(a, b) && maximalSiblings(a).length === maximalSiblings(b).length
 }
