@@ -42,10 +42,12 @@ const commitDelayMs = 1000
  */
 const urgentEntriesMin = 32
 /**
- * Each write of this tab marks its entry as *stale*, so that the next query reads that entry by
- * itself. After a bulk write that would take thousands of reads. A full replica's feed has its own
- * writes at once. So beyond this many stale entries, it restarts its feed instead, and queries wait
- * until that has caught up.
+ * Each write of this tab marks its entry as *stale*, so that the next query reads that entry
+ * separately. After a bulk write, that would take thousands of reads.
+ *
+ * A full replica has a cheaper way. Its feed comes from the device's own storage, and so has the
+ * device's writes at once. Beyond this many stale entries, an index on a full replica therefore
+ * marks no more of them. It restarts the feed, and queries wait until the feed has caught up.
  */
 const staleEntriesMax = 512
 const retryMs = 500
@@ -53,7 +55,8 @@ const retryMs = 500
 export interface IndexSource<Value> {
   readonly list: string
   /**
-   * Names the list, the index and their versions. Indexes with other rows have another identity.
+   * Consists of the list's name, the index's name, and the versions of the index and of the values.
+   * It decides where the rows are stored, so a new version does not reuse the old rows.
    */
   readonly identity: string
   readonly isEncrypted: boolean
@@ -319,9 +322,11 @@ export class RunningIndex<Value> implements ListListener {
       this.#isListPartial = isFullReplica && first?.isWhole !== true
       // The download has ended, but the feed may not have brought its last entries yet.
       if (wasPartial && !this.#isListPartial) return this.restart()
-      // There are four cases. A full replica still downloads the list, so the loop waits. The feed
-      // has caught up, so the index is settled. Owners answer, so the feed will catch up soon. Or
-      // no owner answers.
+      // The branches below are these four cases, in order:
+      // - A full replica is still downloading the list. The loop pauses, and reads again.
+      // - The feed has caught up. The index is settled.
+      // - The feed can catch up, because it is local or the owners answer. The loop waits for that.
+      // - No owner answers. The index settles with what the device has.
       if (this.#isListPartial) await pause(engineLink.clock, retryMs, signal)
       else if (this.isCurrent) break
       else if (isFullReplica || first?.from === 'owners') {

@@ -9,10 +9,13 @@
  * written that for her second, and the older row would stay. Here that late write shows in the
  * target's feed, and the row is reconciled again (`rowChanged`).
  *
- * The type `Source` describes a whole input list. A row's id is that list's `prefix`, followed by
- * the id of the input entry. The list's `naming` is the entry that makes the list part of the view.
- * For the tasks of a team, that is the team's own entry in the list of all teams, which has its
- * members. If that entry is deleted, the team's tasks should have no rows.
+ * In these comments, a source is always one entry. The type `Source`, despite its name, describes
+ * the whole input list that the entry is in. Two of its fields matter here:
+ *
+ * - `prefix` begins the ids of the list's rows. The id of the input entry follows it.
+ * - `naming` is the entry that makes the list part of the view. For the tasks of a team, that is
+ *   the team's own entry in the list of all teams, which has its members. If that entry is deleted,
+ *   the team's tasks should have no rows.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Author } from '../../store/extension/write-author.ts'
@@ -65,9 +68,10 @@ export class Reconciler {
   }
 
   /**
-   * Repairs the rows of one id, and resolves to true if it has written any. `suspect` is a list in
-   * which the row was seen, and which the index may lack. What fails goes to the retry queue, so
-   * this rejects only when the view is stopped.
+   * Repairs the rows of one id, and resolves to true if it has written any. The reverse index says
+   * which output lists have a row of this id. `suspect` is an output list in which the caller has
+   * seen such a row, and it is checked even if the index does not name it. What fails goes to the
+   * retry queue, so this rejects only when the view is stopped.
    */
   reconcile(rowId: string, suspect?: Target): Promise<boolean> {
     return this.#mutex.run(rowId, () => this.#attempt(rowId, suspect))
@@ -96,6 +100,7 @@ export class Reconciler {
   wantedRows({ path, prefix, naming }: Source, id: string, value: unknown): Map<string, unknown> {
     const { lifetime, view, lists, gauges } = this.#dependencies
     const rowId = prefix + id
+    // Without a `naming`, the value is passed as `undefined`, so the source gets no rows.
     const { byScope, failure } = rowsOf(view, { path, id }, naming && value, naming?.entry)
     const reported = this.#reportedFailures.take(rowId)
     if (failure !== undefined) {

@@ -179,7 +179,10 @@ export class HandlerRemote implements Remote, Catalog {
     return plan
   }
 
-  /** Gives the bytes from `offset` on, and none of an answer that is not the file. */
+  /**
+   * Passes the file's bytes from `file.offset` on to `onPart`. A foreign answer is rejected before
+   * any of its bytes are passed on.
+   */
   download(file: FileRange, ended: AbortSignal, onPart: OnPart): Promise<void> {
     return this.#request(ended, async (signal, resetTimeout) => {
       const { bytes, offset } = file

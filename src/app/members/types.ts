@@ -267,15 +267,16 @@ export interface ServeTeamsOptions {
 }
 
 /**
- * The teams of an app, in its back end. A change needs no admin, but keeps the limits and the last
- * admin. If a change rejects with a `retryable` error, call it again.
+ * The teams of an app, in its back end. These calls need no admin's permission. The limits still
+ * apply, and a team cannot lose its last admin. If a change rejects with a `retryable` error, call
+ * it again.
  */
 export interface TeamServer<Rules extends AppRules = TeamRules> {
   /** The actions by which pages change teams. With your own `serveActions`, add them to yours. */
   readonly actions: ActionDefinitions
   /**
-   * All teams by their ids, as for `fromGroups` of `derive`. It follows a change a moment later, so
-   * a rule asks `roleOf`.
+   * All teams by their ids, as for `fromGroups` of `derive`. This list shows a change only a moment
+   * later, so use `roleOf` to decide what a user may do.
    */
   readonly all: Pick<Collection<TeamSummary<Rules>>, 'entries' | 'changes'>
   /**
@@ -350,7 +351,8 @@ export interface TeamServer<Rules extends AppRules = TeamRules> {
    */
   withdraw(this: void, team: string, id: string): Promise<void>
   /**
-   * True for the result of `guestPass`, until its invitation expires or is withdrawn.
+   * Checks a *guest pass*, the text that `guestPass` makes from an invitation's code. Use it to let
+   * only invited people sign up. Resolves to true until the invitation expires or is withdrawn.
    *
    * @example const maySignUp = await teamServer.isGuestPass('the value of a cookie')
    */
@@ -382,7 +384,8 @@ export interface TeamServer<Rules extends AppRules = TeamRules> {
    */
   spaceOf(this: void, team: string): Promise<Space>
   /**
-   * Ends the erasing in this back end. Another one, or the next start, goes on with it.
+   * Stops this back end's background work, such as erasing the lists and files of deleted teams.
+   * Another back end, or the next start, goes on with that work.
    *
    * @example teamServer.stop()
    */

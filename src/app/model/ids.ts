@@ -62,8 +62,9 @@ export function authorOf(id: string): string | undefined {
 }
 
 /**
- * Returns the name of a user's scope in a private collection. A user's name may have any characters,
- * and this name has none at which a grant ends.
+ * Returns the name of a user's scope in a private collection. A user's name may have any
+ * characters, so it is escaped. The result has no `:` or `/`, which separate the parts of a grant's
+ * prefix.
  *
  * @example const drafts = items.in(userGroup('ada@example.com'))
  */

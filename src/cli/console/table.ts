@@ -68,7 +68,10 @@ function gridOf(
   return { columns: titles, rows }
 }
 
-/** The fields that get a column: those of a record type, or else all that these objects have. */
+/**
+ * The fields that get a column: those of a record type, or else each field that any of the values
+ * has. There are none for a map, or if some value is no object.
+ */
 function fieldNamesOf(shape: Table['shape'], values: readonly unknown[]): readonly string[] {
   if (shape?.kind === 'record') return shape.fields.map(([name]) => name)
   if (shape?.kind === 'map' || values.some(value => kindOf(value) !== 'an object')) return []

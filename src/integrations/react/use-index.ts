@@ -48,8 +48,10 @@ const unknownCount = { ...unknown, count: 0 }
  * arguments can be written inline. When the query changes, the last result stays until the next one
  * is there, and has `isStale`.
  *
- * The first 200 entries show an edit within its call, so a row can have a text field. Beyond those,
- * give the field `useEntry`. A new entry, a new order and a count follow when the call resolves.
+ * The first 200 entries show an edit as soon as you call the write, so a text field in such a row
+ * keeps up with the user's typing. Later entries show an edit only when the write resolves, so let
+ * a text field there take its value from `useEntry`. A new entry, a new order and a new count also
+ * show when the write resolves.
  *
  * @example const { entries } = useIndex(log, { name: 'time', keys: ({ at }) => [[at]] }, { reverse: true, limit: 40 })
  */

@@ -215,6 +215,7 @@ export class Reader {
   #inTransaction<Result>(apply: () => readonly Result[]): readonly Result[] {
     let results: readonly Result[] = []
     try {
+      // The transaction has this reader as its origin, and `false` marks it as not local.
       transact(this.#dependencies.doc, () => (results = apply()), this, false)
     } catch (cause) {
       this.#dependencies.failures.report(listenerThrew('Yjs document', cause))

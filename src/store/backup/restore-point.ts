@@ -37,7 +37,10 @@ export class RestorePoint {
   readonly atMs: number
   /** The oldest restore point that the bucket has. */
   readonly oldestMs: number
-  /** `'chosen'` if the caller has asked for a certain time, and otherwise the same as `ends`. */
+  /**
+   * What the restored data come from: the streams up to their last segments (`ends`), or `'chosen'`
+   * if the caller has asked for a certain time.
+   */
   readonly origin: Origin
   /** The number of the last segment of each stream. */
   readonly ends: StreamEnds

@@ -3,8 +3,8 @@
  * server, but a load balancer hands its WebSocket to any of them. So the tab names the peer in the
  * query: `/mesh/?to=12D3Koo…`.
  *
- * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for
- * pending connections and ends the socket.
+ * The server in the middle only passes bytes on. The tab's handshake is with the server that it has
+ * named. That server also applies the limits for pending connections, and ends the socket.
  *
  * Say that Ada's tab dials server B, and the balancer hands the socket to server A. A's WebSocket
  * listener sees B's id in the query, connects to B, and pipes the bytes both ways.

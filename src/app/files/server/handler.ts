@@ -42,7 +42,10 @@ import {
 import { Uploads } from './uploads.ts'
 import type { TeamQuotas } from './usage.ts'
 
-/** Answers a request, and never rejects. Its calls are the app's own, and ask for no grant. */
+/**
+ * A function that answers a request, and never rejects. It also has methods for your own server
+ * code, such as `delete` and `list`. Those methods check no login and no grant.
+ */
 export interface FilesHandler<Extra = void> {
   (request: Request, extra: Extra): Promise<Response>
   /**

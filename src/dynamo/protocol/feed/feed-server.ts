@@ -8,10 +8,18 @@
  * - `compare`: tell another owner whether this one is ahead of it, without items.
  * - `end`: end the reader's *lease*, which subscribes it to pushed pages (`live-pages.ts`).
  *
- * A cursor names states of the list by an additive hash, the field `sum` (`list-sums.ts`). To
- * resume a reader, the owner walks its change log backwards and subtracts each change from its
- * present hash, until it meets a hash of the cursor. It sends the present records of the items that
- * it passed. The match proves that nothing else differs, so any owner can resume any cursor.
+ * A list's hash, the field `sum`, is the sum of its items' hashes (`list-sums.ts`). A cursor has a
+ * few states that the reader's list has been in, each as such a hash and a time (`atMs`). The owner
+ * keeps a change log, whose rows say what each change has added to the hash.
+ *
+ * To resume a reader, the owner walks that log backwards and subtracts each change from its present
+ * hash, until it meets a state of the cursor. Both the hash and the time must match (`#findStart`).
+ * The reader then lacks only the changes that the walk has passed, so the owner sends the present
+ * records of those items. A cursor has no position in a particular log, so any owner can resume it.
+ *
+ * A *hole* is a change of the list that the log lacks. For example, the owner does not log that it
+ * has dropped a damaged copy, because readers would take that for a delete. The walk cannot
+ * subtract such a change, so a reader from before the hole finds no match, and gets a reset.
  */
 import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
@@ -205,12 +213,14 @@ export class FeedServer extends Machine<FeedServerDependencies> {
     if (typeof start === 'string' || content === 'unknown') return lagStatus
     const { position, items, last } = content
     const reachesPresent = last === undefined && position.number === present.number
-    // A *hole* is a change of the list that the log lacks. If a page reaches the end of the log,
-    // and its hash still differs from the list's, the page has passed a hole. The reader is then
-    // not told that it has caught up.
+    // `position.sum` is the hash at `start` plus the logged changes since. If the page reaches the
+    // end of the log, and that hash still differs from the list's, the page has passed a hole. The
+    // reader is then not told that it has caught up.
     const isEnd = reachesPresent && position.sum === present.sum
-    // After the last page, the position that it began at is forgotten. A hole may follow that
-    // position, so a reader must not resume there without a new walk through the log.
+    // `#pageEnds` lets a reader's next request skip the walk through the log. But only that walk
+    // checks that no hole lies between the reader's state and the present. So after the last page,
+    // the position at which the page began is forgotten. If the reader asks from there again, the
+    // walk runs, and a hole leads to a reset.
     if (reachesPresent) this.#pageEnds.take(pageEndKey(log, start.sum))
     else this.#pageEnds.set(pageEndKey(log, position.sum), position)
     const state = { sum: position.sum, atMs: isEnd ? present.atMs : position.atMs }
@@ -225,8 +235,9 @@ export class FeedServer extends Machine<FeedServerDependencies> {
   }
 
   /**
-   * Asks another owner, once after a restart, whether this one lags. What it missed while it was
-   * down may still be on its way, and a reader must not be told that it has caught up before that.
+   * After a restart, asks another owner whether this owner lags behind it, once for each list. The
+   * writes that this owner missed while it was down may still be on their way here. A reader must
+   * not be told that it has caught up before they have arrived.
    */
   *#compareOnce(log: ListLog, sum: number, { task }: Request): Task {
     const hasJustRestarted = this.nowMs < this.#startedMs + freshStartMs

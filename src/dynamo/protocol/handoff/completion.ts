@@ -159,9 +159,14 @@ export class Completion extends Machine<CompletionDependencies> {
   }
 
   /**
-   * Begins to send a querying peer what it lacks. The sending begins anew in two cases. A new
-   * rebalancing pass has stopped the transfers of the old one. Or this peer's own first download
-   * has ended meanwhile, and the reply will claim that the downloaded copies were given too.
+   * Begins to send a querying peer what it lacks. For a query that is already being served, the
+   * sending begins anew in two cases:
+   *
+   * - A new rebalancing pass has begun, and has stopped the transfers of the old pass.
+   * - This peer is a full replica whose own first download has ended, which changes its origin. Say
+   *   that Ben's device began to send its copies to Cy while it was still downloading from Ada. Its
+   *   reply would name Ada's origin, so Cy would believe that she has all of Ada's data, although
+   *   she got only the part that Ben had at the start.
    */
   #sendMissingCopies(peer: PeerId, query: IncomingQuery): void {
     const { transfer, firstSync, unshared } = this.dependencies
@@ -197,8 +202,10 @@ export class Completion extends Machine<CompletionDependencies> {
       this.io.send(member, {
         type: 'transfer-query',
         rings,
-        // A member begins its sending anew when `refill` changes. After a long absence this peer is
-        // *closed* for a while, and may drop its old copies. So it sends the new count only once it
+        // `absence.count` is the number of this peer's long absences. A member sends everything
+        // again when `refill` changes. After a long absence this peer is *closed* for a while, and
+        // may drop its old copies during that time. A member that had compared its copies with
+        // those before the drop would not send them. So the new count is sent only once this peer
         // is open again.
         refill: routing.isClosed() ? 0 : absence.count
       })

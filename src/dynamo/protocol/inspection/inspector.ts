@@ -174,9 +174,9 @@ export class Inspector extends Machine<
     if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
     // Copies that are on their way would be found and counted again.
     const isDelivered = yield* this.#awaitDelivery(owner)
-    // If the owner refuses a copy, this peer stores a hint for it. So a delivery that is stuck
-    // without any hint is not the owner's fault. This peer may be unable to write hints, and asking
-    // again would not help.
+    // If the owner refuses a copy, this peer stores a hint for it. So if a delivery is stuck and
+    // there is no hint, the fault is not the owner's. Perhaps this peer's storage cannot write the
+    // hints. Asking again would not help, so the repair fails.
     if (!isDelivered && hints.count(owner) === 0) return { status: 'failed' }
     if (!isDelivered || !index.isComplete || !isCurrent()) return askAgain(0)
     admission.spend(partitions.length)

@@ -51,9 +51,12 @@ export function chooseCoordinator(
 }
 
 /**
- * Returns the coordinator without regard to measured latencies. A peer whose copies may be stale
- * after a long absence (`isClosed`) prefers any other coordinator. A peer whose disk hangs prefers
- * any other that is as durable.
+ * Returns the coordinator without regard to measured latencies. If this peer's copies may be stale
+ * after a long absence (`isClosed`), it prefers any other coordinator. If its disk hangs
+ * (`isStalled`), it prefers any other that is as durable.
+ *
+ * A put that is not `sloppy` may be coordinated only by an owner, and never by a fallback. That is
+ * the argument `!sloppy` of `nextCoordinator`.
  */
 function usualCoordinator(
   { io, routing, member, affinity, puts, gate, neighbourhood }: ChoiceDependencies,

@@ -147,10 +147,12 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
    * The dirty bit cannot answer that, because later writes keep it set for as long as the user
    * types.
    *
-   * The writes of the key `exceptedName` need not be on a server: if they are the only unsent ones,
-   * the function returns true at once. Otherwise it first waits for the puts that are open now to
-   * end. Those that end unacknowledged raise `missed`, so it then waits for a Merkle exchange that
-   * covers them.
+   * The caller polls that function. It returns false while any put that is open now has neither
+   * ended nor been acknowledged by a server. A put that ends unacknowledged raises `missed`, and
+   * the function then stays false until a Merkle exchange with a server has covered that put.
+   *
+   * `exceptedName` is a key whose writes the caller does not wait for. If only that key has unsent
+   * writes, the function returns true at once.
    */
   checkOfServers(exceptedName: string | undefined): () => boolean {
     if (exceptedName !== undefined && exceptedName === this.#onlyUnsentKey) return () => true

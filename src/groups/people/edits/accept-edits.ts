@@ -89,9 +89,11 @@ const isDelete = ({ value }: Sibling): boolean => value === undefined
 /** True if the original write has reached the group by itself. */
 function hasWrite({ context, siblings }: WholeRecord, edit: StoredEdit): boolean {
   const writes = siblings.flatMap(sibling => [sibling, ...sibling.superseded])
-  // `accept` below supersedes the original's dot, so its write would look as if the original had
-  // arrived. But a crash may have come between that write and the receipt, and `accept` must then
-  // run again. Its write is recognised by its request id, which is the edit's id.
+  // Say that Ada's device has written Cy's edit (`accept`), and has crashed before it wrote the
+  // receipt. That write supersedes the dot of Cy's original, so the record's context covers the
+  // dot, just as if the original had arrived. Yet the edit must still count as missing, so that
+  // `accept` runs again and writes the receipt. Ada's write is recognised by its request id, which
+  // `accept` takes from the edit's id.
   const id = editIdOf(edit)
   const isWrittenByAccept = writes.some(({ request }) => id.startsWith(writerOf(request)))
   if (isWrittenByAccept) return false
@@ -127,10 +129,13 @@ export async function withMissingEdits<Result>(
 
 /**
  * True if an edit touches one of the library's own lists, or if its CRDT value has a false version
- * vector. That vector counts the edits of each writer that the value includes. Cy could claim that
- * her value includes 1,000 edits of Ben's phone, although the phone has made five. A merge would
- * then drop the phone's next edits as seen already. So no count of a member's device may be higher
- * than in the group's own value. `memberDevices` are the devices of the present members.
+ * vector. That vector has a count of edits for each *actor*, which is one writer, such as one page
+ * of a device.
+ *
+ * Cy could claim that her value includes 1,000 edits of an actor on Ben's phone, although that
+ * actor has made five. A merge would then drop the actor's next edits as seen already. So if the
+ * group's own value has an actor of a member's device, Cy's count for it must not be higher than
+ * the group's. `memberDevices` are the devices of the present members.
  */
 function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<string>): boolean {
   const key = bytesOf(edit.key)
@@ -139,11 +144,12 @@ function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<str
   return [...versionVectorOf(bytesOf(edit.value))].some(([actor, counter]) => {
     const origin = originOf(actor)
     if (!memberDevices.has(origin?.device ?? actor)) return false
-    // An *actor* is one writer in the vector, such as one page of a device, and its `origin` names
-    // that device. An actor that the group's value lacks is allowed, because the group may have
-    // lost it with a delete. But the vector can also have a device's bare name, which has no
-    // `origin`. The number there retires all earlier actors of that device, so Cy must not be the
-    // one to add it.
+    // The vector has two kinds of names:
+    // - An actor's name, whose `origin` says on which device the actor began. Cy's value may have
+    //   an actor that the group's value lacks, because the group may have lost it with a delete.
+    // - A device's own name, which has no `origin`. Its number is a time, and says that the value
+    //   includes the device's actors up to that time, without listing them. That is a claim about a
+    //   member's edits too, so Cy may neither add such a name nor raise its number.
     if (origin !== undefined && !known.some(seen => seen.has(actor))) return false
     return known.every(seen => (seen.get(actor) ?? 0) < counter)
   })

@@ -184,6 +184,8 @@ export class LocalEntries {
    */
   async #withGraves(place: Uint8Array, copy: KeyCopy | undefined): Promise<Entry | undefined> {
     let record = copy?.record
+    // A context has room for a limited number of actors. `lengthened` raises that limit where the
+    // merge would otherwise forget an actor.
     if (this.#run.ringPeer.graves.mayHave(place))
       for (const grave of gravesIn(await this.#rowsAt(prefixes.grave, place)))
         record = record

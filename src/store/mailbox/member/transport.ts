@@ -111,9 +111,9 @@ export class Transport {
       closed: wasOpen => {
         this.#socket = undefined
         if (wasOpen && clock.monotonicMs() - startMs >= steadyMs) this.resetBackoff()
-        // `closed` is not called for a socket that was dialled after silence and never opened. An
-        // HTTP request is still under way then, and its result tells whether the relay can be
-        // reached.
+        // The caller's listener, `options.closed`, is not told of a socket that was dialled after
+        // silence and never opened. An HTTP request is still under way then, and its result tells
+        // whether the relay can be reached.
         if (wasOpen || cause === 'after an answer') this.#options.closed(wasOpen)
       }
     })

@@ -27,9 +27,10 @@ const pollEveryMs = 250
  * the file uploads. A *dependent write*, such as an action, is not sent before that work is done
  * (`dependent-writes.ts`).
  *
- * Say that Ada attaches a file and then runs an action, and the part calls `peer.sent()` in the
- * course of its work. The part now waits for the action, and the action waits for the part. So when
- * only such writes are left, a connected device waits this long for them, and no longer.
+ * Say that Ada attaches a file and then runs an action, and the part that uploads files calls
+ * `peer.sent()` in the course of its work. That part now waits for the action, and the action waits
+ * for that part. So when only such dependent writes are left, a connected device waits this long
+ * for them, and no longer.
  */
 const ownPartMsMax = 5000
 
