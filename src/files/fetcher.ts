@@ -94,6 +94,7 @@ export class Fetcher {
     // If the app has copied a file, and the server has yet to make that copy, the bytes are
     // downloaded from the copy's source.
     const source = row?.kind === 'copy' && !row.isSent ? (row.from ?? file.path) : file.path
+    // Such a file cannot be kept offline yet. The error says "not uploaded yet", not "deleted".
     if (isKept && source !== file.path) throw missingError(false)
     const attempt = (): Promise<Blob> => this.#spooled(file, source, isKept, ended)
     try {

@@ -140,7 +140,8 @@ export class FolderWatch {
   /**
    * True if no table of the manifest is missing, and no watched file was replaced or has shrunk. A
    * compaction makes a file before the manifest names it, and deletes the file when the manifest no
-   * longer does. So only files that the manifest names both before and after the check count.
+   * longer does. So the manifest is read before and after the folder is listed, and a table counts
+   * as missing only if both readings name it.
    */
   #hasAllFiles(): boolean {
     const tablesBefore = [...(this.#readManifest()?.tables.keys() ?? [])]

@@ -92,9 +92,9 @@ export function gossipService(
 
 /**
  * Drops the messages that a client publishes, before gossipsub sees them. Its subscriptions pass.
- * Ignoring them in the validator would be too late, because gossipsub remembers each message for
- * minutes, even an ignored one. A client could then fill the memory. It could also send a member's
- * message first, so that the member's own copy would be dropped as a duplicate.
+ * Ignoring a client's messages in the validator would be too late, because gossipsub remembers each
+ * message for minutes, even an ignored one. A client could then fill the memory. It could also send
+ * a member's message first, so that the member's own copy would be dropped as a duplicate.
  */
 function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
   const handler = requiredPart<RpcHandler>(requiredMemberParts.gossip, service)

@@ -25,9 +25,10 @@ interface FailedRun {
 }
 
 /**
- * An action counts as stuck after this many failed attempts, which take about five seconds. An
- * action whose `decide` keeps failing is refused after five attempts, and so before it would count
- * as stuck.
+ * An action counts as stuck after this many failed attempts, which take about five seconds. If the
+ * app's `decide` keeps throwing errors that are not retryable, the action is refused after five
+ * attempts, and so never gets this far. Other failures, such as an outage or an `apply` that
+ * throws, do make an action stuck.
  */
 export const stuckAfterAttempts = 6
 const errorLengthMax = 1000

@@ -89,10 +89,10 @@ export class HistoryRecorder {
     const key = keyBytes([this.#historyListOf(change.list), recordIdOf(change)])
     this.#counts?.addHistory(change.list, entryCost(key, [bytes]))
     if (isTyping) this.#rememberBurst(key, change, write)
-    // A history must not keep the data of a deleted team or an erased user. Pages cannot write
-    // there, because their tickets are revoked first, but a back end can. So the record of a back
-    // end's write, which has no `grants`, is checked once it is stored, and is deleted if its user
-    // or team has been erased.
+    // A history must not keep the data of a deleted team or an erased user. Pages cannot write to
+    // the lists of such a team or user, because their tickets are revoked first, but a back end
+    // can. So the record of a back end's write, which has no `grants`, is checked once it is
+    // stored, and is deleted if its user or team has been erased.
     const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, audience)
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
   }

@@ -79,9 +79,10 @@ function pathBetween(lower: Path, upper: Path): Path {
       : undefined
   const before = branchOf(upper, level, key => shortKeyBetween(undefined, key))
   if (after === undefined) return before ?? lower
-  // The shorter branch wins. But the last key of `upper` is its item's id, and a branch at that
-  // level would begin with that item's whole position. It would come first by rank, but an app that
-  // sorts by position alone would show it after that item. So it is avoided.
+  // The shorter branch wins, with one exception. `upper` is a rank, so its last key is an item's
+  // id. Say that this item has the position 5.2, and so the rank 5.2.ID. A branch as deep as that,
+  // 5.2.X, comes before the item by rank. But an app that sorts by position alone would show 5.2.X
+  // after 5.2. So `after` is taken in that case.
   if (before === undefined || before.length >= upper.length) return after
   return before.join('').length < after.join('').length ? before : after
 }

@@ -103,19 +103,18 @@ export interface ServerOptions<
   readonly backup?: string | BackupOptions | false | undefined
   /**
    * The URLs of all machines that run this app, such as `'http://10.0.0.1:3000'`. Each stores the
-   * data, and one with an empty folder starts once it has got them from the others. All need the same
-   * `key`, and their files in a bucket.
-   * A machine that has its data only warns if no other answers, but if it has known others, it is
-   * not ready until it reaches one. A store without any user's data counts as empty, unless it has
-   * met another machine or written the backup. While it fills, it may warn that its own URL does
-   * not answer.
+   * data, and one with an empty folder starts once it has got them from the others. All need the
+   * same `key`, and their files in a bucket. A machine that has its data only warns if no other
+   * answers, but if it has known others, it is not ready until it reaches one. A store without any
+   * user's data counts as empty, unless it has met another machine or written the backup. While an
+   * empty machine gets the data, it may warn that its own URL does not answer.
    * @default the variable `DYNAMESH_MACHINES`, with commas between them
    */
   readonly machines?: readonly string[] | undefined
   /**
-   * Lets this machine serve its logged-in users alone while it reaches no majority of `machines`, for
-   * so long after it has last caught up: from 5 seconds to 30 days. A member who is removed elsewhere
-   * keeps her access here for that time.
+   * How long this machine may serve its logged-in users alone while it reaches no majority of
+   * `machines`: from 5 seconds to 30 days. The time counts from when it last caught up with the
+   * others. A member who is removed elsewhere keeps her access here for that time.
    * @default none: without a majority, the machine gives no tickets for teams
    */
   readonly islandMs?: number | undefined
@@ -134,10 +133,12 @@ export interface ServerOptions<
    */
   readonly proxies?: readonly string[] | undefined
   /**
-   * True says that an empty folder or a new key is meant, and is no lost volume. The server then
-   * starts, and from now on takes the devices that know other data. The first start with a key of
-   * your own needs it too. Without this protection, an empty store would tell each device that its
-   * lists are empty, and take its unsent work. While the server refuses to start, browsers work offline.
+   * Confirms that you intend to start with an empty folder or a new key. Either can also mean that
+   * a volume was lost, and an empty store would then tell each device that its lists are empty, and
+   * take its unsent work. So without this option, the server refuses to start, or keeps away the
+   * devices that have the app's earlier data. Browsers work offline meanwhile. With `true`, the
+   * server starts, and lets those devices in from then on. The first start with a key of your own
+   * needs it too.
    * @default true if the variable `DYNAMESH_START_ANEW` is 1
    */
   readonly startAnew?: boolean | undefined
@@ -148,7 +149,8 @@ export interface ServerOptions<
    */
   readonly folderWaitMs?: number | undefined
   /**
-   * Further options of `createPeer`. Its `authority` names keys that are being replaced.
+   * Further options of `createPeer`. While you replace the app's `key`, name the public halves of
+   * the earlier keys in its `authority`, so that they are still accepted.
    * @default warnings go to the console
    */
   readonly peer?:
@@ -162,9 +164,10 @@ export interface AppBackup {
    * Says how far behind the backup is, and what is wrong with it.
    *
    * `ok` means that the backup is at most a minute behind, and that the bucket has listed all that
-   * a restore needs. The state is `starting` until the snapshot of a start has arrived, and a
-   * restore of that time names the changes that it may lack. While the bucket is away or full, the
-   * app goes on, and holds up to 64 MiB of changes in memory. Beyond that it sends a new snapshot.
+   * a restore needs. After a start, the state is `starting` until the bucket has that start's
+   * snapshot. If you restore to a moment in that period, the restore reports which changes may be
+   * missing. While the bucket is away or full, the app goes on, and holds up to 64 MiB of changes
+   * in memory. Beyond that it sends a new snapshot.
    *
    * `/mesh/health/backup` answers 503 while the backup is `failing`, is off, or has been `starting`
    * for 15 minutes, and `/mesh/health` stays 200. `dynamesh status` shows a problem with its remedy.

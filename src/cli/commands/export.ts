@@ -90,6 +90,8 @@ export const exportCommand: Command = {
         terminal: status,
         signal: terminal.interrupted
       }
+      // `reader` says who will read a table. A file gets a byte order mark for Excel, and a person
+      // at a terminal gets only printable text.
       const stdoutReader = isScrolling ? 'person' : 'program'
       const reader = file === undefined ? stdoutReader : 'spreadsheet'
       const copy = (write: Write) =>

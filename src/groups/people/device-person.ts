@@ -236,9 +236,12 @@ export class DevicePerson {
 
   /**
    * Remembers a group that this device is about to *forget*, which means to delete it. Otherwise
-   * the next sync of the keyring would bring the group back. `forgotten` gets the group's ids on
-   * this device, and `declined` the public halves of the person's keys. The private keys are
-   * deleted with the group.
+   * the next sync of the keyring would bring the group back.
+   *
+   * Two lists of the person remember it. `forgotten` gets the ids under which this device has
+   * stored the group, and is shared through the keyring as a list of tombstones. `declined` gets
+   * her public keys in the group, by which this device recognises the group in a keyring, and does
+   * not take it back. Her private keys are deleted from this device with the group.
    */
   async markForgotten(id: string): Promise<void> {
     const group = await groupWithId(this.#host, id)
@@ -314,8 +317,9 @@ export class DevicePerson {
   }
 
   /**
-   * Removes a person. The link changes even if she is not listed, because a modified client can
-   * hide its card.
+   * Removes a person, by giving the group a new link that she does not get. The link changes even
+   * if the group's list of people does not show her. She may run a modified client that hides her
+   * card, and still have the old link.
    */
   async remove(id: string, person: string, options?: RosterChangeOptions): Promise<void> {
     checkPersonId(person)
@@ -389,7 +393,8 @@ export class DevicePerson {
         'The option relays of openGroups decides for all groups. Change that option instead.'
       )
     const relays = checkedRelays(urls)
-    // Moving back would need the new relay too, so a mistyped URL must fail before the change.
+    // Each new relay must answer before the group moves. After a move to a mistyped URL, the owner
+    // could not move the group back, because that change would need the new relay too.
     const { roster } = (await groupWithId(this.#host, id)).invite
     if (roster !== undefined)
       await Promise.all(relays.map(relay => listingAt(this.#host.mailbox(relay, roster))))
@@ -507,8 +512,10 @@ export class DevicePerson {
         withLinkState(latest, { announced, ...(isJoining(latest) && { card: 'unsent' }) })
       )
     }
-    // If she has rejoined the group, her card also retires her earlier ids (`former-ids.ts`). That
-    // needs the keyring's relays, which the first card does not wait for.
+    // A person who has left the group and joined it again has a new id, and her card retires the
+    // old one, so that she is not listed twice (`former-ids.ts`). But it may do so only when her
+    // keyring shows that none of her other devices still uses the old id. Reading the keyring needs
+    // a relay, so that runs in the background, and the card is then written again.
     releaseFormerIds(host, group)
       .then(hasReleased => (hasReleased ? this.announce(id, peer) : undefined))
       .catch((error: unknown) => host.warn('this person may be listed twice for now', error))
@@ -535,8 +542,11 @@ function withLinkedKeyring(
       'ERR_QUOTA',
       `At most ${keyringsMax} sets of linked devices can be joined.`
     )
+  // The version 0 means that no name was ever set on this device, so none competes with the
+  // keyring's name.
   if (person.name.version === 0) return { ...person, keyrings }
-  // The name that the user has just confirmed gets the highest version, so that it wins.
+  // Both have a name, and a sync keeps the one with the higher version. The user has just confirmed
+  // the keyring's name, so that name gets a version above both.
   const version = Math.max(person.name.version, keyring.name.version) + 1
   return { ...person, keyrings, name: { text: keyring.name.text || person.name.text, version } }
 }

@@ -53,8 +53,9 @@ export class Queries {
     if (user !== undefined && refersToUser === true) {
       this.#pendingUser = undefined
       await this.#tables.signUp(user, table, row)
-      // A rollback undoes the steps in reverse order. The user is logged last, so that she is
-      // removed first. A crash during the rollback then leaves no user without a password.
+      // A rollback undoes the steps in reverse order. The user is added to the undo log last, so
+      // that she is removed first. A crash during the rollback then leaves no user without a
+      // password.
       this.#undoLog?.add({ table, after: row })
       return this.#undoLog?.add({ table: userTable, after: user })
     }

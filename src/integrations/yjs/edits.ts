@@ -121,9 +121,11 @@ export class Edits {
   }
 
   /**
-   * Called when the sync ends. It can no longer repair the document after that, so edits that no
-   * server has yet are protected now. A reader that is current has seen no delete, so it is enough
-   * to renew the key.
+   * Called when the app stops syncing this `Doc`, as when its editor closes. After that, nothing
+   * could save the `Doc` whole if a delete arrived, so edits that no server has yet are protected
+   * now. If the reader is not current, a delete may have happened unseen, and the edits get the
+   * full protection. If it is current and the document is still listed, the owners have no delete
+   * so far, and only the key is renewed.
    */
   closing(): void {
     const { reader, saver, manifest, progress } = this.#components
@@ -163,8 +165,9 @@ export class Edits {
     //   the edit wins, and the document is saved whole.
     // - The reader is not current. No delete can have reached an offline device, so the text was
     //   lost by accident, such as another tab's crash, and the document is saved whole.
-    // - Otherwise the deleter may have seen all edits. `rescue.ts` waits for the delete to arrive
-    //   in full, and restores the text only if an item remains in the log.
+    // - Otherwise the deleter may have seen all edits, and then the delete must stand. A delete
+    //   removes just the items that the deleter has seen. So `rescue.ts` waits until it has arrived
+    //   in full, and saves the document whole only if an item remains, which is an unseen edit.
     if (saver.hasUnsaved || !reader.isCurrent) this.saveWhole()
     else this.#rescue.schedule(reader.editions)
   }
@@ -242,6 +245,8 @@ export class Edits {
       record.name?.generation === 0 && this.#isOfThisDevice(record)
     // Yjs keeps an update in `pendingStructs` while the edits on which it builds are missing.
     const isDocWhole = doc.store.pendingStructs === null
+    // The search below rebuilds the whole document, so it runs only if something hints at a gap.
+    // `uncounted` are the records of a deleted document that are still in the log.
     const mayHaveGap = !isDocWhole || reader.hasLostEdits || reader.uncounted.some(isOwn)
     const readable = mayHaveGap
       ? [...reader.records, ...reader.uncounted.filter(record => updatesOf(record).every(isUpdate))]
@@ -254,6 +259,8 @@ export class Edits {
             ...reader.keyValues,
             ...inLikelyOrder(readable).flatMap(updatesOf)
           ])
+    // Stranded edits can be repaired only if the `Doc` has no gap itself, and still has text that
+    // the log has lost.
     if (error === undefined) failures.clear('stranded edits')
     else if (isDocWhole && manifest.isListed && reader.hasLostEdits) this.saveWhole()
     else failures.raise('stranded edits', error)

@@ -5,9 +5,9 @@
  * An item is named `generation.writer.number`. A record that is too large for one item is cut into
  * parts, named `generation.writer.number.part.parts`. It counts only when all parts are there.
  *
- * - `generation` is 0 for a save. A snapshot has one more than all that it replaces. So a reader
- *   who pages through the log during a compaction meets the snapshot after the items that it has
- *   missed.
+ * - `generation` is 0 for a save. A snapshot's is one more than the highest that it replaces. The
+ *   log is sorted by name, so a snapshot comes after those records. If a compaction deletes them
+ *   while a reader pages through the log, the reader still meets the snapshot further on.
  * - `writer` has five characters for the *edition*, a random number that tells this document from
  *   an earlier one under the same key (`editions.ts`). Eight random characters for the writer
  *   follow. In a record that release 0.2.0 has stored, the writer has no edition.

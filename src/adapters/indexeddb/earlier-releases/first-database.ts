@@ -41,8 +41,9 @@ export async function setAside(old: IDBPDatabase, logger: Logger | undefined): P
     },
     blocking: () => void opening.then(connection => connection.close())
   })
-  // The copy is not cleared first. An earlier attempt may have copied and deleted the database, and
-  // a page of the old release may then have made a new one. The copy alone has the earlier rows.
+  // The copy is not cleared first. Say that an earlier attempt has copied and deleted the database,
+  // and a tab with the old release has then created an empty one under the same name. That one is
+  // `old` here, and the rows from before exist only in the copy.
   const copy = await withTimeout(opening, old.name)
   try {
     const epoch = await takeOver(old)

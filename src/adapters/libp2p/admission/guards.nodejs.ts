@@ -91,7 +91,8 @@ export function guardedWebSockets(
     limitMessages(wsServer)
     guardHttpRequests(listener, entrance)
     guardUpgrades(listener, entrance, (request, socket, head) => {
-      // This socket has skipped the queue for handshakes, so it may not become a WebSocket.
+      // This socket has skipped the queue for handshakes, so it may not become a WebSocket. The
+      // expression closes the socket, and is true, so libp2p does not get the upgrade.
       if (listReaders.has(socket)) return socket.destroy().destroyed
       // A WebSocket that is meant for another server is tunnelled there, and stops being pending.
       const isPassedOn = tunnels.takes(request, socket, head)
@@ -162,7 +163,7 @@ function trackPending(socket: Socket, entrance: Entrance, clientOf?: ClientOf): 
   }
   // Until `release` replaces it, this `push` holds all bytes back.
   socket.push = (part: Uint8Array | null) => {
-    // The client hung up while it was queued.
+    // The client hung up while it was queued. The expression closes the socket, and is false.
     if (part === null) return socket.destroy().readable
     pending.sent(part.length)
     // Only the first bytes decide how the socket goes on. Later ones wait with them.

@@ -17,7 +17,10 @@ import type { Instant } from '../machine/io.ts'
  * inflate later timeouts.
  */
 const outlierFactorMax = 2
-/** The work time that this cap assumes, so that it also applies to the first sample. */
+/**
+ * The cap counts this much work time as part of the timeout. Before the first sample the round
+ * trip's part is 0, so the cap would otherwise be 0 too.
+ */
 const usualWorkMs = 1000
 /**
  * No link is assumed to be slower than this. A reply that takes longer comes from a peer that was

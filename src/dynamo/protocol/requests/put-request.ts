@@ -124,8 +124,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** True if a coordinator vanished without an answer, or replicated before its own disk failed. */
   #mayHaveWritten = false
   /**
-   * A refusal that would end the put. A second owner is asked first, so that one malicious owner
-   * cannot block it.
+   * The refusal with which the put fails, unless a coordinator still acknowledges it. After
+   * `quorum` or `too-many-siblings`, a second owner is asked first, so that one malicious owner
+   * cannot block the put. `list-full` and `rejected` end the put at once (`#onAnswer`).
    */
   #decisiveRefusal: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   /**
@@ -196,8 +197,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (health.isAvoided(earlierCoordinator, this.#owners))
       return this.#alternatives().some(owner => !health.isAvoided(owner, this.#owners))
     // The earlier put's coordinator is not avoided, but this put might still choose another one.
-    // That is checked only for a put that is still queued, and is not tied to a coordinator by
-    // `order`.
+    // That choice is open only while this put is queued and has no `order`, the field by which a
+    // pipeline names the put's coordinator.
     const mayChoose = this.#state === 'queued' && this.put.order === undefined
     if (!mayChoose || earlierCoordinator === self) return false
     const chosen = this.#chooseCoordinator()
@@ -238,9 +239,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** Stops waiting. A write that has begun goes on. */
   end(): void {
     // An attempt that has no answer may still reach an owner much later, and look like a new write
-    // there. So `announceStray` tells the owners to remember the put's request id for longer.
-    // `notHere: 'ever'` marks a put that was sent before, perhaps by a page that was closed before
-    // it could tell them.
+    // there. So `announceStray` tells the owners to remember the put's request id for longer. The
+    // same holds for an attempt of an earlier call, whose page may have closed before it could tell
+    // the owners. The outbox sets `notHere: 'ever'` when it sends a write again (see
+    // `#chooseCoordinator`), so that value shows that there was such a call.
     const wasSentBefore = this.put.notHere === 'ever'
     if (this.#isUncertain || this.#state === 'coordinating' || wasSentBefore)
       announceStray(this.dependencies, this.put)
@@ -319,9 +321,14 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * Picks a coordinator that was not tried. A caller that keeps its write and retries it can rule
-   * this peer out by `notHere`: always (`'ever'`), or once another coordinator may have the write.
-   * This peer may be cut off from that coordinator, and would then give the write a second dot.
+   * Picks a coordinator that was not tried. The put's field `notHere` can forbid this peer to
+   * coordinate it.
+   *
+   * Say that a server has stored Ada's put, and its answer was lost. If her device now coordinated
+   * the put itself, it would not know of that copy, and would give the same write a second dot. So
+   * the outbox, which keeps the write and can retry later, sets `notHere`. With `'once-forwarded'`,
+   * this peer is ruled out as soon as another coordinator may have the write. With `'ever'`, it is
+   * ruled out from the start, because an earlier call has sent the write.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { notHere } = this.put
@@ -540,7 +547,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     // may not have the list's latest items yet, and would take one too many. Before `rejected`, the
     // coordinator has read from the other owners itself.
     if (status === 'list-full' || status === 'rejected') this.#decisiveRefusal = { from, answer }
-    // Any refusal also confirms an earlier one that has waited for a second owner's answer.
+    // The put fails here after one of those two. It also fails if this refusal, of whatever kind,
+    // comes after `#confirmRefusal` has kept a first one in order to hear a second owner.
     if (this.#decisiveRefusal !== undefined) return this.#fail()
     if (status === 'quorum' || status === 'too-many-siblings')
       return this.#confirmRefusal(from, answer)

@@ -14,8 +14,10 @@
  *
  * The state is `none` until the first exchange has finished. A *mailbox*, the group's data at a
  * relay, can be the source too. Replicas of one origin never await each other. If their exchange is
- * cut short, they are merely stale. `earlierOrigin` stands for a storage that was written before
- * there were origins.
+ * cut short, they are merely stale.
+ *
+ * `earlierOrigin` is given to a storage that was written before there were origins, and has met
+ * other members. Such a replica counts as complete, and never awaits another.
  */
 import { none } from '../../core/containers/short-list.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
@@ -227,8 +229,8 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   }
 
   /**
-   * True if this peer and `peer` are both full replicas. The serving ring decides, because it still
-   * has a member that is leaving.
+   * True if this peer and `peer` are both full replicas. The serving ring decides, and not the next
+   * ring, so that a member who is leaving still counts.
    */
   #storesAllWith(peer: PeerId): boolean {
     const { routing } = this.dependencies

@@ -149,7 +149,8 @@ export class Subscriptions {
       await endIfAt(endpoint)
       await this.renewAll()
     }
-    // Both may pass: the relay cannot serve now, or does not have the group's mailbox yet.
+    // Both answers may be temporary: the relay cannot serve now, or does not have the group's
+    // mailbox yet.
     return results.includes('away') || results.includes('no-mailbox')
   }
 

@@ -43,8 +43,10 @@ import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
 export const keysMax = 64
 
 /**
- * Returns the group's membership for its current link. A page without the option `people` may have
- * replaced the link and left this field alone. The stored `LinkState` is then dropped.
+ * Returns the group's membership for its current link. The stored membership can be out of date: a
+ * page that runs without the option `people` may have changed the record's `invite`, but does not
+ * update its `membership`. The stored `LinkState` then describes the old link. So the result has an
+ * empty `LinkState`, and lists the old link among the `former` ones.
  */
 export function membershipOf({
   invite,
@@ -96,7 +98,8 @@ export function mergedKeys(kept: KeyState, other: KeyState): KeyState {
   const keys = unionExcept(retired, kept.keys, other.keys)
   const retiredOrInUse = [...retired, ...idsOf(keys)]
   const newKeys = unionExcept(retiredOrInUse, kept.lockout?.newKeys, other.lockout?.newKeys)
-  // *Strays* are further old keys that the thief may have, which the lockout replaces too.
+  // *Strays* are further old keys of the person, such as those that only her lost device used.
+  // Whoever has that device may have them, so the lockout asks the owner to drop them too.
   const strays = unionExcept(retiredOrInUse, kept.lockout?.strays, other.lockout?.strays)
   return {
     keys,
@@ -158,10 +161,13 @@ export function withSomeKey(group: KnownGroup, random: Randomness): KnownGroup {
  * start finishes the move after a crash.
  */
 export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
-  // The device's data usually moves along. There are two exceptions: the person becomes a viewer,
-  // who can send nothing, or she was removed while she had the old link, which is then `abandoned`,
-  // and has been invited again. Her unsent edits are then *set aside*: they are saved but not sent,
-  // and the device starts with an empty storage (`set-aside.ts`).
+  // The device's data usually moves along to the new link. In two cases the device starts with an
+  // empty storage instead, and its unsent edits are *set aside*: they are saved but not sent
+  // (`set-aside.ts`).
+  //
+  // In the first, the new link is read-only, so the person can send nothing. In the second, Ben was
+  // removed and is now invited again. The link that he had at his removal is listed as `abandoned`,
+  // and the edits that he made under it must not reach the group.
   const isAbandoned = membershipOf(group).abandoned?.includes(linkIdOf(group.invite)) === true
   const movingFrom =
     isReadOnlySecret(invite.secret) || isAbandoned ? afterSettingAside(group) : afterLeaving(group)
@@ -176,7 +182,8 @@ export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
 /**
  * Puts `changed` into the list of groups. Ben's device may have one group twice, if he has opened
  * both an old link and a new one. When the old record follows the rosters to the new link, it meets
- * its *twin*, and the two merge. The arriving record keeps its id, since the app is using that id.
+ * its *twin*, and the two merge. The merged record builds on the twin's state (`kept`), but takes
+ * the id of `changed` (`arriving`), since the app is using that id.
  */
 export function withGroup(
   groups: readonly KnownGroup[],

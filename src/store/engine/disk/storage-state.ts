@@ -73,7 +73,7 @@ export interface RememberedPeer {
   readonly view: MembershipView
 }
 
-/** The secret of a key pair, and a replica id, which no storage has yet. */
+/** The seed and the replica id that a new storage is to get. */
 export interface NewIdentity {
   readonly seed: Uint8Array
   readonly replica: ReplicaId
@@ -123,7 +123,11 @@ export interface StorageState {
   readonly revocationRows: readonly StorageRow[]
   /** *Cutoffs* are an operator's orders that end a client's tickets up to some time. */
   readonly cutoffRows: readonly StorageRow[]
-  /** The id under which to mint dots, if the last run has saved one for this run. */
+  /**
+   * A run mints its dots under an id of its own, its *minting id*, and usually takes a new one. A
+   * clean stop saves that id, so that a quick restart can reuse it and does not lengthen the vector
+   * clocks (`minting-id.ts`). This is the saved row, if there is one.
+   */
   readonly mintingId: Uint8Array | undefined
   /** Storage keys of rows that were found damaged and left out. */
   readonly damagedRows: readonly Uint8Array[]
@@ -297,6 +301,7 @@ export async function forgetCluster(storage: Storage): Promise<void> {
 
 /** Returns the rows that say which cluster a storage belongs to, and which keys that cluster has. */
 export function labelRows(configuration: ClusterConfiguration): readonly StorageOperation[] {
+  // With no stored keys to compare with, this gives a row exactly if the cluster has keys.
   const keys = ticketKeysRowIfChanged(undefined, configuration, true)
   return [...rowsOf(clusterKeys, descriptionOf(configuration)), ...(keys ? [keys] : [])]
 }
@@ -467,9 +472,10 @@ function newBookkeeping(
  * Returns the first epoch of a new storage. It follows from the random replica id, and lies in the
  * lower half of the epoch range.
  *
- * Different storages must use different epochs. A peer that is back from a long absence recognises
- * its own latest writes by their epochs, whatever id they were minted under. If all storages began
- * at 1, Ada's peer could take Ben's write for its own.
+ * Different storages must use different epochs. A peer that is back from a long absence must
+ * recognise its own latest writes. The id in their dots can differ from run to run (`mintingId`),
+ * so it goes by their epochs. If all storages began at 1, Ada's peer could take Ben's write for its
+ * own.
  */
 function initialEpoch(replica: ReplicaId): number {
   return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1
@@ -573,6 +579,7 @@ async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
     hasExpiries: expiry !== undefined,
     isFrozen: frozen !== undefined,
     unreceivedRow: unlessDamaged(unreceived),
+    // An empty row stands for a damaged one, and is read as if all its dirty bits were set.
     unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared,
     firstSyncRows: { synced: unlessDamaged(synced), awaited: unlessDamaged(awaited) }
   }

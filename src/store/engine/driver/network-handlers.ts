@@ -181,7 +181,8 @@ export function handlers(
       // A *guest* is a peer that has dialled this one. A refused guest usually has a problem of its
       // own, such as a wrong secret. But if the guest is a known member, and this peer has no other
       // connection, the cluster has probably replaced its secret. This peer is then the one that is
-      // locked out, and reports that.
+      // locked out, and reports that. `connectivity.refused` makes the report, and returns false if
+      // the refusal is only transient.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined
       const mayBeLockedOut = !refusal.isGuest || (isMember && !connectivity.isConnected)
       if (mayBeLockedOut && connectivity.refused(peer, refusal)) return

@@ -124,7 +124,8 @@ export class Download {
     const { known, local } = this.#exchange
     const manifest = known.manifests.get(name)
     if (manifest?.hasUnmergedDeletes !== true) return
-    // If an earlier visit has merged the values, the segment is read again for its deletes.
+    // If an earlier download has merged the values and was then cut short, the segment is read
+    // again for its deletes.
     await local.merge(
       this.#deletes.get(name) ?? this.#newEntriesIn(name, await this.#reader.read(name))
     )

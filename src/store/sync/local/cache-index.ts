@@ -10,14 +10,15 @@
  * Copies are evicted in this order:
  *
  * 1. *Cold* copies: deletes, and this device's acknowledged writes that nobody has read.
- * 2. The least recently used. A list with a cursor ages as a whole, by the age of its cursor mark.
- *    The age of its items says nothing, because a feed never touches an unchanged item.
+ * 2. The least recently used. The items of a list with a cursor are skipped here. Their age says
+ *    nothing, because a feed never touches an unchanged item. The list's cursor mark stands for
+ *    them: when that mark is the oldest copy, the cache evicts the whole list with it.
  * 3. What is watched, beginning with the largest list.
  *
  * The items of an *offline list*, one that the app has named in `keepOffline`, are never evicted.
  *
- * A *need* is the name of a key or a list that pins copies: it is watched, is kept offline, or has
- * a cursor.
+ * A copy that step 2 skips is *pinned*. Its *need* is the name of the key or list for whose sake it
+ * was skipped: a watched key, or a list that is watched, is kept offline, or has a cursor.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -117,7 +118,11 @@ export class CacheIndex {
     if (copy.content === 'value') list.bytes += copy.bytes
   }
 
-  /** Makes the copies that have been added so far more recent than those that `add` adds. */
+  /**
+   * Runs `add`, which loads the copies of earlier runs from the disk. The cache is in use before
+   * that load ends, so the copies that the index has already are the more recently used ones. They
+   * are moved to the recent end again afterwards.
+   */
   async addOlder(add: () => Promise<void>): Promise<void> {
     const newer = [...this.#lru]
     await add()

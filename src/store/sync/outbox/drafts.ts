@@ -8,11 +8,14 @@
  * When the answer comes, the real write, its *final form*, takes the draft's place. If the page
  * ends before that, the next start finds the draft, and sends it like any offline write.
  *
- * A tab repeats its open calls when another tab takes over the peer. So a draft is stored with
- * `callRecords`, by which the peer recognises a repeated call (`taken-calls.ts`). The next leading
- * tab sends the draft that it finds, so for it such a record means "do not run this call again".
- * For the peer that made the draft, the call is still running. There the record takes effect only
- * when the final form, or the draft itself, enters the outbox and sets `isExecuted`.
+ * An edit must also not count twice. Say that the leading tab stores a draft for a call of Ada's
+ * tab, and is then closed. The next leader finds the draft and sends it, and Ada's tab repeats its
+ * unanswered call. So a draft is stored with `callRecords`, which name the calls that it stands for
+ * (`taken-calls.ts`). The peer does not run a call again whose record has `isExecuted`.
+ *
+ * A record that is loaded from the disk always has that flag. In the run that made the draft, the
+ * call is still under way and may yet fail. So that run sets the flag only when the final form, or
+ * the draft itself, enters the outbox.
  */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'
@@ -33,7 +36,10 @@ type Steps = Pick<
 
 export class Drafts {
   readonly #steps: Steps
-  /** The drafts that still need their rows. */
+  /**
+   * The open drafts, whose rows must stay on the disk. A draft leaves this set when it is dropped,
+   * is replaced by its final form, or enters the outbox itself.
+   */
   readonly #drafts = new Set<OutboxEntry>()
 
   constructor(steps: Steps) {
@@ -50,6 +56,7 @@ export class Drafts {
     this.#steps.mustHaveCapacity(draft.bytes)
     const stopReason = this.#steps.stopReason()
     if (stopReason !== undefined) throw stopReason
+    // An entry is sent after those of lower ranks. A draft needs a rank too, in case it is sent.
     draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft.key])
     draft.callRecords = calls.map(call =>
       this.#steps.deduplication.recordOf(call, write.key, write.request)
