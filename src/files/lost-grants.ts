@@ -19,8 +19,10 @@ export interface LostGrantsDependencies {
 }
 
 /**
- * True for cached bytes. Unsent work stays, and so do the copies and deletes that a device repeats
- * after a restore.
+ * True for a row that only caches bytes. A row that is not sent yet is the user's work, and stays.
+ * So does the row of a delete, and that of a file which the user has copied without having its
+ * bytes (`'copy'`). Those two cache nothing, and the device needs them to repeat the operation if
+ * the server is restored from a backup.
  */
 const isDroppable = (row: Row): boolean => row.isSent && row.kind !== 'copy' && !isDelete(row)
 /** The path of a row's file. The row of a download's part is named `PATH@OFFSET`. */
@@ -91,8 +93,9 @@ export class LostGrants {
 }
 
 /**
- * Ignores a plain 403, so that the check goes on with the next group. If another user has logged
- * in, the server may refuse her one group and answer for the next.
+ * Ignores a plain 403, so that the check goes on with the next group. Say that the cache has Ada's
+ * files, and Ben has logged in since. The server may refuse the request about one group because Ben
+ * may not read it, and still answer for the next group.
  */
 function throwUnlessRefused(error: unknown): void {
   if (diskError(error).code !== 'ERR_FORBIDDEN') throw error

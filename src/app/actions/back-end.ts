@@ -170,7 +170,11 @@ export class BackEnd implements ActionServer {
     return (this.#stopped ??= this.#stop())
   }
 
-  /** The back end leaves the group last, so that nobody takes over an action that it still runs. */
+  /**
+   * Announces the stop first, so that the other back ends take over this one's senders. They still
+   * wait for the actions that it is running. It leaves the group only when those have ended, by
+   * aborting `#lifetime`, so that nobody takes over an action that it still runs.
+   */
   async #stop(): Promise<void> {
     this.#dependencies.group.announceStop()
     this.#stopping.abort()

@@ -1,17 +1,20 @@
 /**
  * The client side of actions: adds them to the device's inbox, shows their state, and removes the
- * accepted ones. An *action* is a command for a back end, and the *inbox* is the entry that queues
- * them. An *answer* is a back end's result, and a *stub* is an answered action without its input
- * (`inbox-value.ts`).
+ * accepted ones. An *action* is a command for a back end, and an *answer* is the back end's result.
+ * The *inbox* is one entry that holds the device's whole queue, so each write of it uploads all its
+ * actions. A back end may take the input out of an answered action, and what stays in the inbox is
+ * a *stub* (`inbox-value.ts`).
  *
  * Each change of the inbox or of the answers runs `#update`, which computes the whole shown state
  * again. An action without an answer is *waiting*, and a refused one stays until it is dismissed or
  * retried.
  *
- * An action may depend on earlier work of its device, such as the upload of a file that it names.
- * It can still reach the servers before that work, as when a device's backup is imported. Such an
- * action is *blocked*: back ends leave it alone until this class writes the inbox again
- * (`#unblock`).
+ * An action may depend on earlier work of its device, such as the upload of a photo that it names.
+ * Its `waitsFor` then lists the kinds of that work, and the outbox holds the inbox's write back
+ * until the work is sent. The import of a device's backup can still bring the action to the servers
+ * before the photo. The action is then marked as *blocked*, and back ends leave it alone.
+ * `#unblock` writes the inbox again without that mark. This is safe, because the outbox holds that
+ * write back too, until the photo is sent.
  */
 import type { Milestones } from '../../store/extension/policy.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -45,7 +48,10 @@ import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.t
 
 /** The delay after a failed attempt to unblock or to remove actions. */
 const retryMs = 1000
-/** Accepted actions of this size together may stay in the inbox until the last answer. */
+/**
+ * While another answer is expected soon, accepted actions of up to this many bytes in all are left
+ * in the inbox, so that a later write removes them together (`#isWorthRemoving`).
+ */
 const lingeringBytesMax = 1024
 
 export class PageActions implements Actions {
@@ -177,9 +183,9 @@ export class PageActions implements Actions {
    * does: the creations of teams, and unsent work such as files.
    */
   #earlierWorkOf(name: string, waitsForFiles: boolean): string[] {
-    // A team creation that is still being stored is left out. It would share one write of the inbox
-    // with the new action, and that write would then wait for the answer to an action inside
-    // itself.
+    // The creation of a team is an action too, and it is left out while it is still being stored.
+    // It would share one write of the inbox with the new action. The outbox would hold that write
+    // back until the creation is answered, but no back end can answer before the write is sent.
     const stored = this.#state.waiting.filter(each => !this.#sending.has(each.id))
     return [
       ...(name === teamsActionName ? [] : foundingsAmong(stored)),
@@ -256,8 +262,10 @@ export class PageActions implements Actions {
   }
 
   /**
-   * Restores the input of a stub. Returns `undefined` if this tab does not know that input: the
-   * action is then on no screen, and only waits to be removed.
+   * Restores the input of a stub. This tab may have seen the action while it still had its input.
+   * Otherwise the answer may have it: a back end puts the input of a refused action there, as
+   * `moved`. Returns `undefined` if neither has it. The action is then on no screen, and only waits
+   * to be removed.
    */
   #withInput(action: StoredAction): StoredAction | undefined {
     const { stub, ...rest } = action
@@ -334,10 +342,13 @@ export class PageActions implements Actions {
   }
 
   /**
-   * Batches the removal of accepted actions, because each write uploads the whole inbox. Removing
-   * each of 500 actions at its answer would upload a hundred times as much as waiting until the
-   * accepted ones outnumber those that wait. And a few small actions are worth no write of their
-   * own while the next answer is on its way.
+   * Decides whether to remove the accepted actions now, or later together with others. Each removal
+   * uploads all that is left of the inbox, so with 500 queued actions, a removal after each answer
+   * would be very costly. There are two reasons to wait:
+   * - More actions are waiting than are accepted. Waiting for that to change cuts the upload for
+   *   those 500 actions to about a hundredth.
+   * - The accepted actions are small, and the next answer is expected soon, because the next action
+   *   waits for no earlier work and no error is shown.
    */
   #isWorthRemoving(accepted: readonly StoredAction[]): boolean {
     const { waiting, error } = this.#state

@@ -89,9 +89,10 @@ export class OrderWorker {
   }
 
   /**
-   * Completes an order that is due, and returns the delay until the next look at it. The order is
-   * read again, because another back end may have completed it, or its command may have withdrawn
-   * it.
+   * Completes an order that is due, and returns how long the queue must wait before it offers the
+   * order again. That is at least `deleteLagMs`, because the queue still lists a deleted order for
+   * a moment. A due order is first read again, because another back end may have completed it, or
+   * its command may have withdrawn it.
    */
   async #process(id: string, listed: Order): Promise<number> {
     const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realEnvironment.wallMs()

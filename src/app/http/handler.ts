@@ -31,9 +31,10 @@ const urlLengthMax = 16 * 1024
 /**
  * The size of a read shows only when its result is in memory, which is too late to refuse it. So
  * only a few reads may begin at a time, each under a permit. A read with a small answer returns its
- * permit at once. Any other permit is returned `permitMs` after its read began. That gives the
- * client of a large answer a moment to take the first parts, and a read that waits for a silent
- * owner holds up no other.
+ * permit as soon as it has that answer. Any other permit is returned `permitMs` after its read
+ * began:
+ * - If the answer is large, the delay gives its client a moment to take the first parts.
+ * - If the read is still waiting, as for a silent owner, it stops holding up other reads.
  */
 const readPermitsMax = 8
 const permitMs = 5

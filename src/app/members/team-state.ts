@@ -66,9 +66,15 @@ export type Change =
   | { readonly type: 'set-role'; readonly user: string; readonly role: string }
   | { readonly type: 'remove'; readonly user: string }
   | { readonly type: 'delete' }
-  /** Only a back end asks for it. Unlike `remove`, it is never refused. */
+  /**
+   * The second phase of an erasure. Only a back end asks for it. Unlike `remove`, it is not refused
+   * for the last admin.
+   */
   | { readonly type: 'erase'; readonly user: string }
-  /** The first phase of an erasure that may be refused, and its rollback. */
+  /**
+   * `prepare-erase` is the first phase of an erasure, which marks the user as `leaving`. If one of
+   * her teams refuses it, `abort-erase` takes the mark off again in the others.
+   */
   | { readonly type: 'prepare-erase' | 'abort-erase'; readonly user: string }
 
 export interface TeamRequest {
@@ -89,8 +95,9 @@ export interface TeamRequest {
 export type Outcome =
   | { readonly refusal: TeamRefusal }
   /**
-   * `users` are the users that the change names. Their rows must be written again, even if those
-   * rows already seem to match the state.
+   * `users` are the users that the change names. Their rows must be written again, even if the
+   * team's list already matches the state. A membership also has a row in the user's own list, and
+   * a crash may have left that one unwritten.
    */
   | { readonly refusal?: undefined; readonly state: TeamState; readonly users: readonly string[] }
 
@@ -213,8 +220,9 @@ function invitationFor(
 }
 
 /**
- * Updates `leaving`, the members whose erasure is prepared. A crash can leave a member marked and
- * never erased, so any other change that names her, apart from `join` and `found`, clears her mark.
+ * Updates `leaving`, the members whose erasure is prepared. `prepare-erase` marks a member, and
+ * `erase` or `abort-erase` clears her mark. But a crash between the phases can leave her marked and
+ * never erased. So `add`, `set-role` and `remove` also clear the marks of the users they name.
  */
 function withLeaving({ leaving: old = [], ...state }: TeamState, change: Change): TeamState {
   const affected = ['join', 'found'].includes(change.type) ? [] : usersOf(change).map(hashOf)
@@ -331,8 +339,8 @@ function withBans(
  */
 function pruned(rules: CheckedRules, state: TeamState, { id, nowMs }: TeamRequest): TeamState {
   const members = new Map(state.members)
-  // Only the newest bans are kept. The invitations that an older ban guards against end with it, or
-  // the banned user could use them again.
+  // Only the newest bans are kept. If Ben's ban is dropped, he could join again by an invitation
+  // from before that ban. So all invitations that are older than a dropped ban end too.
   const newestDroppedBan = state.barred.at(-teamLimits.barred - 1)
   const [, forgottenAt = 0] = newestDroppedBan ?? []
   const invitations = state.invitations.filter(

@@ -66,7 +66,10 @@ interface Group {
   back: StrandState[]
 }
 
-/** However many strands fail, a service that is down gets about 50 retries a second. */
+/**
+ * A strand that has failed sleeps at least this long for each strand that is failing. So however
+ * many strands fail, a service that is down gets about 50 retries a second.
+ */
 const retryEveryMs = 20
 /**
  * A longer sleep is cut short, because a timer cannot wait for months, and does not notice when the

@@ -77,7 +77,9 @@ export interface Signer {
 
 const METHODS = 'GET, POST'
 const hourMs = 3_600_000
-/** How often a ticket is signed while the user's grants keep changing. */
+/**
+ * If the user's grants change during the signing, a request signs again, up to this many tickets.
+ */
 const attemptsMax = 3
 
 export function sessionHandlerOn<Extra>(

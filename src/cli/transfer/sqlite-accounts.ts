@@ -30,8 +30,8 @@ export interface Copied {
 }
 
 /**
- * The tables that are not copied. Logins and links were signed with the secret of the app that used
- * the file, and end with it.
+ * The tables that are not copied. Logins and verification links were signed with the secret of the
+ * app that used the file, and are valid only with that secret.
  */
 const skippedTables = new Set(['session', 'verification', 'rateLimit'])
 const rowsAtOnce = 32

@@ -25,8 +25,8 @@ const heldBytesMax = 32 * 2 ** 20
  */
 const storageCallsOfAddressMax = 4
 /**
- * A large storage call takes one of its address's slots for each such number of bytes that it
- * holds. So one address cannot tie up all the memory in calls that wait for the storage.
+ * A storage call counts against `storageCallsOfAddressMax` by its size: one that holds 3 MiB counts
+ * as three calls. So one address cannot tie up all the memory in calls that wait for the storage.
  */
 const storageCallBytes = 2 ** 20
 

@@ -30,8 +30,9 @@ const sumOf = (names: readonly string[]): number =>
 
 /**
  * The number and size of three sets of an album's files. `own` are those whose bytes this album
- * stores itself, which is what a file's `stamp` shows. `listed` are those that members can
- * download, and `unmarked` are the listed files that are not waiting to be deleted.
+ * stores itself. Only they have a `stamp`, the id under which those bytes lie in the bucket.
+ * `listed` are those that members can download, and `unmarked` are the listed files that are not
+ * waiting to be deleted.
  */
 type Totals = Record<'own' | 'listed' | 'unmarked', { files: number; bytes: number }>
 

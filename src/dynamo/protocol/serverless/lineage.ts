@@ -81,10 +81,12 @@ export class Lineage extends Machine<LineageDependencies> {
   }
 
   /**
-   * Updates the set after a ring change: a partition that this peer neither owned nor still has to
-   * hand over counts as unreceived. Call this before `transfer` is told of the change.
-   * `transfer.mayOwe` must still answer for the old ring, and not for the pass that the change
-   * begins.
+   * Updates the unreceived partitions after a ring change. This peer can have a partition's copies
+   * only if it owned the partition before the change, or is still handing it over. All other
+   * partitions become unreceived, so that if this peer comes to own one, it must be given it first.
+   *
+   * Call this before `transfer` is told of the change. The change begins a new pass, and until that
+   * pass is planned, `transfer.mayOwe` is true for every partition.
    */
   ringChanged(): void {
     const { routing, membership, transfer } = this.dependencies
@@ -141,9 +143,13 @@ export class Lineage extends Machine<LineageDependencies> {
    * A newcomer that meets its peers at a relay cannot know whether a ring exists, so it starts as
    * the founder of its own. Ada and Ben may both do so at about the same time. If each then took
    * the other's ring for the older one, neither would ever count as having received anything. So
-   * the other ring counts as older only if this peer is joining it, or if it has N owners already,
-   * or if a member has gone from it. A ring with none of these signs is so young that each of its
-   * members still holds everything.
+   * the other ring counts as older only if one of these holds:
+   * - This peer has the status `joining`, and so has not started as a founder.
+   * - At least N other members may have owned partitions.
+   * - A member has left that ring, or was evicted.
+   *
+   * Otherwise the other ring has fewer than N owners and has lost none, so each of them still holds
+   * every partition.
    */
   #hasFoundOlderRing(predecessors: readonly MemberRecord[]): boolean {
     const { routing, membership } = this.dependencies

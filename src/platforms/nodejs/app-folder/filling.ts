@@ -35,6 +35,8 @@ export async function fillFolder(
   try {
     await write(staging)
     await chownToFolderOwner(staging, folder)
+    // This file says up to where a backup was restored. One that an earlier restore has left would
+    // not be overwritten below, and would describe the wrong backup.
     await rm(join(folder, appNames.origin), { force: true })
     const names = await readdir(staging)
     for (const name of names.sort((one, other) => moveOrderOf(one) - moveOrderOf(other))) {

@@ -122,7 +122,10 @@ export function servingRingOf({ ringPeer }: Run): Ring {
   return ringPeer.rings().serving
 }
 
-/** A client has no background work, so nothing holds that work back. */
+/**
+ * The allowed records per second of background work. A client has no throttle, because it does no
+ * such work, so it reports the highest rate.
+ */
 function backgroundRate({ member }: Run['ringPeer']): number {
   return member?.admission.recordsPerSecond ?? backgroundRecordsPerSecondMax
 }

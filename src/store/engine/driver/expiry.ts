@@ -51,11 +51,14 @@ export class Expiry {
   /** The monotonic time at which a jump ahead was first seen, while that jump is distrusted. */
   #jumpedAtMs: number | undefined
   /**
-   * The wall time up to which a cluster's only server may delete, judged by the time since its
-   * earlier start (`earlier-start.ts`). If that start was yesterday, the clock is plausible, and
-   * the field holds the time of the present start. If it seems a year ago, the clock may be wrong,
-   * and the field holds the time of the earlier start. It is 0 if the comparison proves nothing.
-   * The first sweep that finds a value sets it. Other peers leave it unset.
+   * A cluster's only server may delete what has expired up to this wall time, without waiting for
+   * the agreed time. It comes from comparing this start with an earlier one (`earlier-start.ts`):
+   * - If the earlier start was yesterday, the clock is plausible. This is the present start's time.
+   * - If it seems a year ago, the clock may be wrong. This is the earlier start's time.
+   * - If there was none, or it was only minutes ago, or the clock has gone back, this is 0.
+   *
+   * The first sweep that finds a row in the index sets it. It stays unset on a peer that has other
+   * clocks to ask.
    */
   #confirmedMs: number | undefined
   /** The trusted wall time at which the next sweep is due. */
@@ -152,9 +155,9 @@ export class Expiry {
       }
       // The value is due by this peer's clock. `isAgreed` says that the other clocks confirm it.
       const isAgreed = due.atMs <= this.#agreedMs()
-      // The only server of a cluster has no other clock to ask. If the value fell due before this
-      // server's start, the server may have started with a wrong date. It has to wait for its clock
-      // to be trusted, so it looks again less often.
+      // The only server of a cluster has no other clock to ask. Its own time counts as agreed once
+      // it has run for `clockDistrustMs`, in which a wrong date can be corrected. A value that fell
+      // due before the start may have to wait that long, so the next sweep comes later than usual.
       const awaitsClockCheck =
         !isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone
       nextMs = this.#trustedNowMs() + (awaitsClockCheck ? expiryMs.sleepMax : expiryMs.retry)
@@ -220,10 +223,11 @@ export class Expiry {
   /**
    * True if the value may be deleted: its time is agreed, or is not after `#confirmedMs`.
    *
-   * Just after its start, the only server of a cluster may have neither. The value's own age is
-   * then the evidence. If the server's date were a year ahead, the value would seem to have been
-   * written a year ago. So the clock is trusted if no sibling was written more than
-   * `plausibleStepMs` before the start.
+   * Just after its start, the only server of a cluster may have neither. No other peer gets here
+   * without an agreed time, because `#sweep` stops before. The value's own age is then the
+   * evidence. If the server's date were a year ahead, the value would seem to have been written a
+   * year ago. So the clock is trusted if no sibling was written more than `plausibleStepMs` before
+   * the start.
    */
   #isCertainlyDue({ siblings }: StoredRecord, atMs: number): boolean {
     const isRecent = siblings.every(

@@ -91,7 +91,7 @@ export function intersection(spans: readonly Span[], others: readonly Span[]): r
   return common
 }
 
-/** The inverse of `spanOf`. */
+/** Turns a span into the bounds of a range of `list`. An open end gives `undefined`. */
 export function boundsOf(
   list: Uint8Array,
   { from, before }: Span

@@ -3,10 +3,15 @@
  * one such write, and `entry.ts` and `entry-state.ts` describe the fields. The row's key is `o` and
  * the entry's sequence number, in big-endian order.
  *
- * An entry that the owners have acknowledged (`held` or `delivered`) has a *receipt*, with the dot
- * and the times of the write. One that is `waiting` or `refused` has none, but a *rank* and a
- * *batch*, which say when it is sent. A *provisional* dot is a local placeholder, and is never
- * stored.
+ * What else the row holds depends on the entry's *stage*:
+ * - A `held` write is acknowledged, but not yet by a durable peer. A `delivered` one is as safe as
+ *   the cluster can make it. Both have a *receipt*, with the dot and the times of the write.
+ * - A `waiting` or `refused` write has no receipt, but a *rank* and a *batch*. It is sent only when
+ *   no write of a lower rank waits. The batch identifies a call of `peer.batch` whose deletes must
+ *   wait for its puts, and is 0 for other writes.
+ *
+ * Until a write has its real dot, the device shows it under a placeholder, a *provisional* dot.
+ * Such a dot is never stored, so a row that has one is rejected.
  */
 import { pooledCopy, pooledBytes } from '../../../dynamo/core/bytes/pooled-bytes.ts'
 import { Writer } from '../../../dynamo/core/bytes/codec.ts'
@@ -67,7 +72,9 @@ const fields = {
   wallTimeOrBatch: uint(14),
   wallMs: uint(15),
   clusterMs: uint(16),
+  /** The write's dot, if a read or a feed has shown the write before it was acknowledged. */
   echo: nested(17, 'Dot', writeDot, readDot),
+  /** True if the owners knew the write already, and no read has shown since what became of it. */
   isUnreadRepetition: bool(18),
   series: list(hex<RequestId>(19, identifierBytes.request)),
   /** The validation error. It is only in the row of a write that a model has rejected. */
@@ -169,8 +176,9 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
   if ((stage === 'refused') !== (reason !== undefined)) return undefined
   if (stage === 'waiting' || stage === 'refused') {
     if (dot !== undefined) return undefined
-    // A loaded write counts as *accepted*: it must be sent, and cannot fail by rejecting its call,
-    // because that call has ended with the run that stored the write.
+    // The argument `true` marks the write as *accepted*: a failure to send it can no longer be
+    // reported by rejecting the app's call. That holds for each loaded write, because its call has
+    // ended with the run that stored it.
     const waiting = new Waiting(true)
     waiting.echo = row.echo
     return reason === undefined ? waiting : new Refused(reason, waiting, row.words)
@@ -180,9 +188,10 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
   receipt.wallMs = row.wallMs
   receipt.clusterMs = row.clusterMs
   receipt.isUnreadRepetition = row.isUnreadRepetition
-  // A retried update may compute another value than its first attempt did, and the owners then
-  // answer with the first attempt's dot. The row does not always say whether the write was such a
-  // retry, so that is assumed for every update.
+  // Say that Ada retries an update, and her function computes another value than it did at first.
+  // The owners keep the first value, and answer with its dot. If her next edit covered that dot, it
+  // would replace a value that she has never seen. This flag prevents that. The row does not always
+  // say whether the write was such a retry, so every loaded update gets the flag.
   receipt.mayBeOfOtherAttempt = row.isUpdate
   return stage === 'held' ? new Held(receipt) : new Delivered(receipt)
 }
