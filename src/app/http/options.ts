@@ -17,10 +17,11 @@ export interface HttpLogin {
   /** Names the user or the program. The limits count for all requests that have the same name. */
   readonly user: string
   /**
-   * The keys that it may read and write, exactly as in a ticket. The peer itself must be allowed
-   * all that it serves. `write` alone allows a `PUT` of a key, or of a codec's entry with a
-   * context, and every other write also needs `read`. With `itemsMax`, the server reads the list
-   * before each new item, so keep that for lists of a few thousand items.
+   * The keys that this user may read and write, exactly as in a ticket. The handler's peer must
+   * itself have access to all of them. `write` without `read` allows only a `PUT` of a key, or of a
+   * codec's entry with a context. Every other write also needs `read`. If a grant has `itemsMax`,
+   * the server reads the list before each new item, so use `itemsMax` only for lists of up to a few
+   * thousand items.
    */
   readonly grants: readonly TicketGrant[]
   /** As in a ticket. `watches` counts open streams. @default a ticket's rates, and 64 streams */
@@ -53,11 +54,12 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
     | { readonly [Name in keyof Values]: CollectionOptions<Values[Name]> }
     | undefined
   /**
-   * The result of `defineModel`, whose collections count like those above. Its roles hold if the
-   * peer is that of `startServer` or `serveTeams`, and the grants are theirs: pass `mesh.peer` and
-   * `login: mesh.login`. A write that the model refuses gets 403 with `ERR_REJECTED`. Each write is
-   * validated against the entry as it was just read, so two requests in the same moment are like
-   * writes at two servers.
+   * The result of `defineModel`. Its collections are served like those of `collections`. Its roles
+   * are enforced if both the peer and the grants come from `startServer` or `serveTeams`: pass
+   * `mesh.peer` and `login: mesh.login`. A write that the model refuses gets 403 with
+   * `ERR_REJECTED`. Each write is validated against the entry as it was just read. So two requests
+   * in the same moment may both pass without seeing each other, as two writes at different servers
+   * can.
    * @default none
    */
   readonly model?: AppRules | undefined

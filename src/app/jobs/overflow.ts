@@ -89,12 +89,14 @@ export class Overflow {
   }
 
   /**
-   * Drops from memory the changes of shards that another back end has taken over.
+   * Drops from memory the changes of shards that another back end has taken over. This prevents a
+   * deadlock.
    *
-   * Say that back ends A and B have both reached the limit when the shards are divided anew, and
-   * each is left holding only changes that are now the other's to run. A change leaves memory when
-   * it is done. A cannot load its own changes until B has done those in A's memory, and B cannot
-   * load those until A has done the ones in B's memory. Both would wait for ever.
+   * A back end also holds changes that it does not run itself. They count against its limit until
+   * their own back end has run them. Say that back ends A and B are both at the limit when the
+   * shards are divided anew, and that A is left with only B's changes, and B with only A's. Neither
+   * may run what it holds, and neither has room to load what it should run. Both would wait for
+   * ever.
    */
   #releaseLostStrands(): void {
     this.#mayHaveLostShards = false

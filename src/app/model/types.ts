@@ -34,9 +34,10 @@ export interface CollectionDeclaration<Value = unknown> {
   /** As for `peer.collection`. @default 1 */
   readonly version?: number
   /**
-   * The stored names of fields, at any depth, that went before a server of 0.11.0 ran the model. Old
-   * tabs still write them, and an entry that is moved takes them along. A server remembers later
-   * ones by itself, and takes no other field that the type lacks.
+   * The stored names of fields, at any depth, that you removed from the data type before a server
+   * of 0.11.0 first ran the model. Old tabs still write those fields, and a moved entry takes them
+   * along, so the server must accept them. Fields that you remove later need not be listed, because
+   * the server remembers them. It accepts no other field that the data type lacks.
    * @default none
    */
   readonly dropped?: readonly string[]
@@ -46,8 +47,8 @@ export interface CollectionDeclaration<Value = unknown> {
    */
   readonly upgrade?: (value: NoInfer<Value>, version: number) => NoInfer<Value>
   /**
-   * In place of `of`, as for `peer.collection`. The server checks the bytes, the schema, and all
-   * limits of a role but lists of fields.
+   * In place of `of`, as for `peer.collection`. The server checks the bytes, the schema, and the
+   * limits of a role. Such a value has no fields, so a role's `add` and `edit` cannot list any.
    */
   readonly codec?: Codec<Value>
   /** Goes with `codec`. */
@@ -99,8 +100,9 @@ type Fields<Value> = true | readonly (keyof Value & string)[]
 /** What a role may do in a collection beside reading it. What is not named is not allowed. */
 export interface RoleLimits<Value> {
   /**
-   * Allows new entries. With a list, they have defaults but in these fields and those of `edit`. A
-   * role without `add` brings no deleted entry back: its offline edit of that entry is refused.
+   * Allows new entries. With a list, the role may fill in only these fields and those of `edit`,
+   * and all other fields must have their defaults. A role without `add` cannot bring a deleted
+   * entry back: its offline edit of that entry is refused.
    */
   readonly add?: Fields<Value> | false | undefined
   /** Allows changes of all fields, or of these. */
@@ -151,8 +153,9 @@ export interface ModelDeclaration<
   /** Quotas on the bytes of each team and user, and on founding. @default nothing is counted */
   readonly space?: SpaceBounds | undefined
   /**
-   * For several servers: raise it with each change of the model. A server that is still behind the
-   * app server then lets a write wait, where it would refuse it.
+   * For several servers: raise it with each change of the model. During a deploy, a server may
+   * still run an older model than the app server. By this number it notices that, and lets a write
+   * that its old model forbids wait on the device, instead of refusing it.
    * @default 1
    */
   readonly revision?: number
@@ -193,9 +196,10 @@ type Declared<Name extends PropertyKey> = Readonly<Record<Name, Access | object>
 /** What a collection of a model has beside the calls of any collection. */
 export interface Asking<Value> {
   /**
-   * Says whether the page's user may do that, with this entry and this field. Without an entry,
-   * `'edit'` and `'delete'` ask about every entry. Without a field, one field is enough. In a back
-   * end, it is always true. The verbs are `'read'`, `'add'`, `'edit'` and `'delete'`.
+   * Says whether the page's user may do `verb`, which is `'read'`, `'add'`, `'edit'` or `'delete'`,
+   * with this entry and this field. Without an entry, `'edit'` and `'delete'` are true only if she
+   * may do that to every entry. Without a field, it is enough that she may write at least one
+   * field. In a back end, it is always true.
    *
    * @example const mayRename = jobs.can('edit', { id: '7', value: { title: 'Boiler', status: 'open' } }, 'title')
    */
@@ -260,6 +264,6 @@ export interface ModelCollections<Rules> {
   user(this: void, user: string): PrivateCollections<Rules>
   /** The public collections. */
   readonly everyone: PublicCollections<Rules>
-  /** Each collection above the scopes of its teams or users, as `derive` takes it. */
+  /** Each collection as a whole, not narrowed to one team or user, as `derive` takes it. */
   readonly all: Rules extends { readonly types?: infer All } ? All : never
 }

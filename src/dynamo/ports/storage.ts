@@ -15,8 +15,9 @@ export type StorageOperation =
       readonly value: Uint8Array
       /**
        * A storage keeps some space in *reserve*, for urgent writes while it is full, such as the
-       * tombstone of a deleted key. It should still take this batch until this share of the
-       * reserve, from 0 to 1, is used up. The share is 1 for what the peer needs to go on running.
+       * tombstone of a deleted key. This is the share of that reserve, from 0 to 1, that the whole
+       * batch with this put may use. It is 0 for an ordinary write, and 1 for what the peer needs
+       * to go on running.
        */
       readonly reserveShare?: number
     }

@@ -1,13 +1,17 @@
 /**
  * Enforces the *retention* of the continuous backup, which is how far back a restore can go. It
- * deletes the snapshots and segments that no restore to a time in that period needs. A *stream* is
- * one server's log of segments, and its *spans* are the bucket's objects that hold them
- * (`format.ts`). A stream is *retired* once no restore of the present needs it.
+ * deletes the snapshots and segments that no restore to a time in that period needs.
  *
- * A span has the segments `first` to `last`. A snapshot's data is in *blocks*, and a restore
- * replays the segments after its number `from`. `atMs` is a time by the machine's clock, and
- * `storedAtMs` one by the bucket's. A stream's *tip* is its last segment, whose header may have the
- * `mark` `'retired'`.
+ * A *stream* is one server's log of numbered segments. Its *spans* are the bucket's objects that
+ * hold them, each with the segments `first` to `last` (`format.ts`). A stream also has snapshots,
+ * whose data is in *blocks*. A restore loads a snapshot, and replays the segments after the
+ * snapshot's number `from`.
+ *
+ * A stream's *tip* is its last segment, whose header names the server that writes the stream
+ * (`holder`). A stream is *retired* by appending a segment with the `mark` `'retired'`. A restore
+ * to any later time ignores that stream.
+ *
+ * `atMs` is a time by the machine's clock, and `storedAtMs` one by the bucket's.
  */
 import { names } from './format.ts'
 import { append, tipsOf, type LeaseCandidate } from './lease.ts'
@@ -63,8 +67,10 @@ export async function pruneOwn(
   const oldest = oldestNeeded(snapshots, cutoff)
   if (oldest === undefined) return 0
   const retained = new Set(snapshots.map(({ from }) => from).filter(from => from >= oldest.from))
-  // Segment 1 stays for as long as the first snapshot does. It shows a restore that the stream
-  // began there, and that nothing earlier has been pruned.
+  // A restore may ask for a time before the stream's oldest snapshot. If segment 1 is there, the
+  // restore concludes that the stream only began later, which is harmless. If it is missing, the
+  // restore concludes that the data was pruned, and fails. So segment 1 stays for as long as the
+  // first snapshot does.
   const isUnpruned = oldest === snapshots[0] && spans[0]?.first === 1
   // A span is needless if the snapshot `oldest` has all its segments. Spans can also overlap,
   // because small ones are merged into larger ones, so a span is needless too if an earlier span of
@@ -99,8 +105,10 @@ function oldestNeeded(
 }
 
 /**
- * Retires the streams that this server was restored from, since its own snapshot has their data. Deletes
- * the stream of a server that is no member any more, once the retention has passed.
+ * Retires and deletes streams other than the one that this server writes. Two kinds are retired:
+ * those that this server took over when it was restored from them, since its own snapshot has their
+ * data, and that of a server which is no member any more, once the retention has passed. A retired
+ * stream is deleted when its last data has left the retention.
  */
 export async function pruneOthers(
   candidate: LeaseCandidate,

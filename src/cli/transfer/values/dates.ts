@@ -27,7 +27,10 @@ const months =
 const timePattern =
   /(?:T|,?\s+)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:\.(\d+))?)?\s*([ap]m)?\s*(Z|UTC|GMT|[+-][01]\d(?::?[0-5]\d)?)?$/i
 
-/** `undefined` for any other text, for a day that no calendar has, and for a year of two digits. */
+/**
+ * Parses a date with an optional time. Returns `undefined` for a text that is no date, for a day
+ * that no calendar has, and for a year of two digits.
+ */
 export function writtenDate(input: string): WrittenDate | undefined {
   if (input.length > charactersMax || !/\d{4}/.test(input)) return undefined
   const text = input.trim()

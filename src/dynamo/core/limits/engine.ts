@@ -27,8 +27,8 @@ export const keptBytesMaxDefault: number = 64 * 1024 * 1024
 export const keptBytesMaxInBrowser: number = 1024 * 1024 * 1024
 /**
  * Bytes of the actions that `actionsMax` counts, as JSON. Past it `send` fails with
- * `ERR_OVERLOADED`, or for a single action with `ERR_VALUE_TOO_LARGE`. A plan may have twice as
- * many.
+ * `ERR_OVERLOADED`, or for a single action with `ERR_VALUE_TOO_LARGE`. The plan that an action's
+ * `decide` returns may have twice as many bytes.
  */
 export const actionsBytesMax: number = 256 * 1024
 /**
@@ -39,15 +39,18 @@ export const actionRecordMsMax: number = 60 * 86_400_000
 /** Bytes that say on whose behalf a back end writes. Every user's name fits. (*wire*) */
 export const authorBytesMax = 4096
 /**
- * The most past restores that a server reports to each device. On a host without a volume, each
- * deploy is a restore.
+ * The most past restores that a server reports to each device, which learns from them which of its
+ * writes may be lost. Restores can be frequent: a server whose disk does not survive a deploy
+ * restores its backup at each deploy.
  */
 export const restoresToldMax = 32
 /**
- * Most siblings of a copy, however they came; past it the sender keeps them until a put has merged
- * some. From half of it on, some may be waiting, so a get fails with `ERR_TOO_MANY_SIBLINGS` and
- * gives the values to merge. That takes 256 groups of peers that were cut off from each other, and
- * each wrote the key 64 times without reading it. (*wire*)
+ * Most siblings that a replica holds of one key, whether they came by puts or from other replicas.
+ * Further ones stay with the peer that sends them, until a put has merged some. A replica with over
+ * half this number may already have refused siblings, which a reader would miss. A get then fails
+ * with `ERR_TOO_MANY_SIBLINGS`, and gives the values to merge. To reach that half, 256 sets of
+ * peers must be cut off from each other, and each write the key 64 times without reading it.
+ * (*wire*)
  */
 export const heldSiblingsMax = 32_768
 /**
@@ -144,8 +147,8 @@ export const retainedChangeLeavesMax = 512
  */
 export const retainedWriteMsMin: number = 2 * 86_400_000
 /**
- * Sent actions that a device keeps, to list them if a restore takes their effects; past it, or past
- * half of `actionsBytesMax`, the oldest is forgotten.
+ * Sent actions that a device keeps, so that it can list those whose effects a restore from a backup
+ * has undone. Past it, or past half of `actionsBytesMax`, the oldest is forgotten.
  */
 export const keptActionsMax = 500
 /** Keys and lists whose sync state tells of a failed call; past it the oldest is forgotten. */
@@ -275,10 +278,11 @@ export const dialsPerMinuteMax = 12
 /** Dials of one host in a minute, whatever the port. */
 export const dialsOfHostPerMinuteMax = 120
 /**
- * Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. Teams leave 64 of
- * them free, and each team takes one for each collection of the largest role, and one for its
- * members. Where strangers can share with each other, let the guest accept first, so that nobody
- * fills her ticket. (*wire*)
+ * Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. This bounds how many
+ * teams a user can be in. Each team takes one grant for its list of members, and one for each
+ * collection of the role that has the most collections. 64 grants stay free for the app's own. If
+ * strangers can share with each other in your app, add a guest to a team only once she has
+ * accepted. Otherwise others could fill her ticket with their teams. (*wire*)
  */
 export const grantsMax = 1024
 /**
@@ -330,11 +334,14 @@ export const refusalBytesMax = 2048
 /** Connections of a browser tab; past it newcomers are turned away and nobody is dialled. */
 export const connectionsMaxBrowser = 32
 /**
- * Addresses that are remembered: those that members came from, and those that had a
- * handshake.
+ * Remote addresses that a peer remembers to decide whose inbound connection goes first: those that
+ * members came from, and those that have had a handshake. Past it the oldest is forgotten.
  */
 export const familiarHostsMax = 1024
-/** Connections of one peer, while a better one takes the place of another. */
+/**
+ * Connections from one other peer; a further one is refused. A peer has several while a better
+ * connection takes the place of another.
+ */
 export const connectionsOfPeerMax = 8
 /**
  * Member records from the latest hellos, held for the opening of their connections. Past it the
@@ -366,14 +373,17 @@ export const commitQueueBytesMax: number = 256 * 1024 * 1024
  */
 export const commitRetryFailuresMax = 8
 /**
- * Bytes by which deletes and a peer's own metadata may exceed `storageBytesMax`, or an eighth of it
- * if that is more. The tombstone of a small value is larger than that value. The steps and answers
- * of running actions may use half of it, and the last eighth stays for taking rights away.
+ * The least size of a storage's reserve, by which urgent writes, such as deletes and the peer's own
+ * metadata, may exceed `storageBytesMax`. The reserve is an eighth of `storageBytesMax` if that is
+ * more. A delete needs it because the tombstone of a small value is larger than that value. The
+ * steps and answers of running actions may use half of the reserve. Its last eighth is kept for
+ * writes that take rights away, such as the removal of a team's member.
  */
 export const limitReserveBytesMin: number = 1024 * 1024
 /**
- * Bytes of a record that a browser deletes when its quota is reached, so that deletes still work. A
- * browser does not tell how much is free.
+ * Bytes of filler that a peer stores in a browser. When the browser's quota is reached, the peer
+ * deletes the filler, so that there is still space to write deletes. A browser does not tell how
+ * much space is free.
  */
 export const browserReserveBytes: number = 512 * 1024
 /**

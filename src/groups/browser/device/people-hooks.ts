@@ -3,9 +3,13 @@
  * types, so a page without that option loads none of its code. `../people` implements the hooks.
  *
  * A *record* is what the browser stores of one group. A *roster* is an owner's signed announcement
- * of the group's members and its new link. A *card* names a device's person inside the group. A
- * *keyring* shares a person's groups among her devices. Edits are *set aside* if she made them
- * before her removal, and the group never got them.
+ * of the group's members and its new link. To *follow* the rosters is to fetch them, and move to
+ * the newest link. A *card* names a device's person inside the group. A *keyring* shares a person's
+ * groups among her devices.
+ *
+ * Say that Ben edits offline, and is removed from the group before his edits are sent. His device
+ * then *sets them aside*: it keeps them in the group's record, and deletes the storage that they
+ * were in. Each link has a storage of its own, so an `Invite` also names a storage.
  */
 import type { Group, GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -52,9 +56,10 @@ export interface PeopleHooks {
   /** Makes this person the owner of the record's new link. */
   own(record: GroupRecord): GroupRecord
   /**
-   * Resolves to the id of the group that has left this link, if there is one. It first follows the
-   * rosters that may lead to the link, so that the user is not asked about a change that the owner
-   * has signed.
+   * If `invite` is an outdated link of a group on this device, resolves to that group's id. It
+   * first follows the rosters of each group that may have moved to `invite`. Say that Ben opens his
+   * group's new link before his device has seen the roster that announces it. Without that step he
+   * would be asked to confirm the new link, although the owner has signed it.
    */
   successorOf(invite: Invite): Promise<string | undefined>
   /** Claims a personal invitation, and resolves to the id of its group. */
@@ -67,8 +72,9 @@ export interface PeopleHooks {
   /** Finds what the keyring and the group's members still need this relay for. */
   missingWithout(id: string, peer: Peer, relay: string): Promise<readonly MissingPart[]>
   /**
-   * Follows the group's rosters, and resolves to true if the group's peer has work to do. Rejects
-   * if this person was removed.
+   * Follows the group's rosters, and resolves to true if the group's peer must be started, for
+   * example to merge the data of a replaced link, or to announce this person's new name. Rejects if
+   * this person was removed.
    */
   needsPeer(id: string): Promise<boolean>
   /**

@@ -23,7 +23,10 @@ const KEYBOARD_RUNS =
   '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() ' +
   '1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
 const WALKS = `${KEYBOARD_RUNS} ${KEYBOARD_RUNS.split('').reverse().join('')}`
-/** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
+/**
+ * Matches {@link newSecret} output and padded base64. Such a secret is random, and may look like a
+ * few words only by chance, so it is not judged as a passphrase.
+ */
 const GENERATED = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
 /** Longest secret in characters. */
 export const secretLengthMax = 1024
@@ -109,8 +112,9 @@ function bitsOf(secret: string): number {
   const alphabetSize = characterClasses
     .filter(({ pattern }) => pattern.test(secret))
     .reduce((sum, { size }) => sum + size, 0)
-  // A character is predictable if it continues a run, such as `abc`, `111` or `qwe`, or if it ends
-  // three characters that the secret has had before.
+  // A character is predictable if it continues a run, such as `abc`, `111` or `qwe`. It is also
+  // predictable if it and the two characters before it have occurred together earlier, as with the
+  // last `m` of `k7m-k7m`.
   const isStep = (place: number): boolean =>
     Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
   let unpredictable = 0

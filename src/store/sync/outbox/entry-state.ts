@@ -59,8 +59,13 @@ interface New {
 }
 
 /**
- * The entry stands in for a write that cannot be made until the owners have answered a read. It is
- * stored, but neither shown nor sent. Its row says `waiting`, so the next run would send it.
+ * The entry is a provisional form of a write that must read the key first. For example, a delete
+ * replaces what the owners have, so it waits for their answer. If that is slow, a draft is made
+ * from the local view and stored, so that the edit survives if the page closes meanwhile. The real
+ * write then takes the draft's place.
+ *
+ * The outbox neither shows nor sends a draft. Its row says `waiting`, so if this run ends first,
+ * the next one sends it like any offline write.
  */
 interface Draft {
   readonly stage: 'draft'
@@ -85,18 +90,24 @@ export class Waiting {
   isAccepted: boolean
   /**
    * The write's dot, if a read or a feed has shown the write before its acknowledgement arrived.
-   * Once another write has superseded it, a feed no longer names it. Only this dot then tells that
-   * it must not be shown beside the newer value.
+   * Say that a feed shows Ada's write, and then Ben's, which supersedes it. The feed no longer
+   * names her write, but her entry is still waiting. Only this dot tells her device that her write
+   * is superseded, and must not be shown beside Ben's value.
    */
   echo: Dot | undefined
   /** True if the write had been acknowledged, and a read then showed that the owners lack it. */
   isResend = false
   /**
-   * True if the entry was made in this run, and no later entry has continued its *series*, the
-   * successive offline edits that were coalesced into it.
+   * True if the next edit of the key may continue this entry's *series*. A series numbers the
+   * successive offline edits that were coalesced into one entry, so that the owners can ignore an
+   * older one of them (`continueSeries` in `entry.ts`). It may be continued only once, and only in
+   * the run that made the entry.
    */
   isEndOfSeries = false
-  /** True until the commit of its batch has ended. If that fails, nothing must have been sent. */
+  /**
+   * True while the entry belongs to a batch of writes that is still being stored. It is not sent
+   * meanwhile: if the commit fails, the whole batch fails, so no owner may have a part of it.
+   */
   awaitsCommit = false
   /**
    * How often the write was *rebased* since it was last refused: sent again after a rejection,

@@ -135,7 +135,8 @@ export class GatewayChoice {
   callRival(): PeerId | undefined {
     const [, connected] = this.reachable
     if (connected !== undefined) return connected
-    // Puts wait while the rival is dialled, so it must not be a server that is known to be down.
+    // The client holds back its new puts until the comparison is over (`gateway-trial.ts`). So the
+    // rival must not be a server that is known to be down.
     const { ringPeer } = this.#dependencies
     const down = ringPeer.view.present.filter(peer => !ringPeer.isReachable(peer))
     this.#rival = this.#nextServer([...this.#gateways(), ...down])
