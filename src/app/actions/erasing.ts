@@ -61,6 +61,8 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
   for (const list of [begunList, stuckList]) await eraseItems(list)
   for await (const list of namesUnder(peer, 'lists', utf8(answersList(name)), signal))
     await peer.deleteList(list, options)
+  // Given only the user's name, these functions return the prefix of her keys. `slice` cuts off the
+  // colon that `stepKey` puts before the step's hash.
   for (const prefix of [decisionKey(name), crashMarkersKey(name), stepKey(name, '').slice(0, -1)])
     for await (const key of namesUnder(peer, 'keys', utf8(prefix), signal))
       await peer.delete(key, null, forced)

@@ -136,9 +136,10 @@ export class FollowedLists {
   }
 
   /**
-   * Call this once all lists are open. Any other list of the checkpoint has vanished since it was
-   * saved. A vanished source may have left rows behind, which a scan of the targets finds. A
-   * vanished target may lack rows that it should have, which a scan of the sources finds.
+   * Call this once all lists are open. A list that the checkpoint has, but that was not opened, has
+   * vanished from the view since the checkpoint was saved. A vanished source may have left rows
+   * behind, which a scan of the targets finds. If a target has vanished, the sources are scanned,
+   * because only they tell which rows should exist and where.
    */
   scanForVanished(): void {
     const kinds = new Set([...this.#unopenedPositions.values()].map(({ kind }) => kind))

@@ -81,6 +81,8 @@ export class PageCheck {
       from: concatBytes(prefix, from ?? Uint8Array.of(0)),
       to: concatBytes(prefix, next ?? afterAllIds)
     }
+    // `scopesWithoutIndex` returns the scopes that may have this source's rows if they are known
+    // without the index, as in a view with a single target. Otherwise it returns `undefined`.
     const usesIndex = index.scopesWithoutIndex(source.path) === undefined
     if (usesIndex) await this.#compareIndex(range)
     // The targets to compare are those that should have rows of this page. Without the index, they
@@ -111,6 +113,8 @@ export class PageCheck {
   async #compareIndex(range: Range): Promise<void> {
     const expected = new Map<string, unknown>()
     for (const [id, rows] of this.#wanted)
+      // An id that is too long for the index has no entry there. Expecting one makes it count as
+      // missing, so it is always reconciled.
       if (rows.size > 0 || !fitsIndex(id)) expected.set(id, [...rows.keys()].sort())
     for await (const page of this.#dependencies.index.pages(range))
       await this.#reconcile(takeDiffering(expected, page))

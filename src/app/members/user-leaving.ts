@@ -17,13 +17,15 @@ import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored
 type Dependencies = Omit<EraserDependencies, 'onError'>
 
 /**
- * The id of a team begins with a hash of its founder's name and her *generation*, an epoch number
- * (`../model/ids.ts`). Her grant for creating teams covers the lists whose names have that prefix
- * after the collection's name.
+ * A team that a page creates has the id `HASH GENERATION:RANDOM`, without the space
+ * (`../model/ids.ts`). `HASH` is the hash of the founder's name, and her *generation* is a number.
+ * Her ticket lets her write under all ids with her hash and her present generation, so that she can
+ * fill a new team offline. A new generation ends that right for the earlier ids. So over time, she
+ * may have written under several generations.
  *
- * This pattern matches what follows the hash, for any generation: the number in base 36, a
- * backslash, and then `:`, `/` or the end. The backslash is the one that escapes the colon of a
- * team's id inside a list's name.
+ * A team's list is named `COLLECTION:ID`, with a backslash before the id's colon. `eraseOrphans`
+ * looks for the names that begin with `COLLECTION:HASH`, and this pattern matches what follows: any
+ * generation in base 36, that backslash, and then `:`, `/` or the end of the name.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
@@ -140,12 +142,13 @@ async function teamsNaming(
 }
 
 /**
- * Finds the data of teams that the user has begun offline. A page fills a new team before a server
- * knows it, so a team may have data and no team state, in any of her *generations* (the epoch
- * numbers in her teams' ids). Her grant for creating teams also lets her write under names that
- * have no valid team id. Such data belongs to no team, and is erased here at once.
+ * Resolves to the teams that have data under the user's hash, in any of her generations (see
+ * `anyGeneration`). Say that Ada creates a team offline, and her page writes its tasks. The tasks
+ * may reach the servers although the team is never registered there. No list of teams or members
+ * then names that team, so only a search through the names of lists and keys finds its data.
  *
- * Resolves to the teams that have data.
+ * Her ticket also lets her write under names that begin with her hash, but have no valid team id.
+ * Such data belongs to no team, and is erased here at once.
  */
 async function eraseOrphans(dependencies: Dependencies, user: string): Promise<Set<string>> {
   const { memberships, namesUnder, signal } = dependencies

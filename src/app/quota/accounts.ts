@@ -54,8 +54,9 @@ export function accountOf(
   if (!rules.teamCollections.has(collection)) return undefined
   const team = teamOfName(name)
   // A team id that a page has made begins with 19 digits of its founder's hash. Up to 7 digits of
-  // her *generation* follow, which is an epoch number (`../model/ids.ts`), and then the backslash
-  // that escapes the id's colon. All digits are in base 36.
+  // her *generation* follow, a number that changes to end her right to write under the earlier ids
+  // (`../model/ids.ts`). Then comes the backslash that escapes the id's colon. All digits are in
+  // base 36.
   const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(scope)?.[1]
   if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`
   return team === undefined ? undefined : `team:${team}`

@@ -132,7 +132,10 @@ export class RecordedList {
     return editor.write(entryKey(this.name, id), formats(id), change, {})
   }
 
-  /** Encrypts a record with the keys of an `encrypted` collection, and leaves any other as it is. */
+  /**
+   * Encrypts a record with the collection's keys. If the collection is not `encrypted`, it returns
+   * the bytes as they are.
+   */
   sealRecord(recordList: string, item: string, bytes: Uint8Array): Uint8Array {
     return this.#recordFormat(recordList, item).sealed?.(bytes) ?? bytes
   }

@@ -138,8 +138,9 @@ function byteShortage(
   )
   if (exceeded === undefined) return undefined
   const [exceededQuota] = exceeded
-  // The space that is left is the wanted growth, less the most by which it overshoots a quota. The
-  // reserve is left out of this.
+  // The free bytes are the wanted growth, minus the largest excess over any quota. If a mailbox
+  // wants to grow by 100 bytes, and would then be 30 above a quota, 70 are free. The reserve does
+  // not count as free.
   const growthBytes = after.bytes - before.bytes
   const excessBytes = Math.max(...needs.map(([quota, bytes]) => bytes - limits[quota]))
   return describe(limits, exceededQuota, growthBytes - excessBytes)

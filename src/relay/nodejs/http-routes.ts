@@ -84,8 +84,9 @@ function serveAlbum(
 }
 
 /**
- * Answers `/health`. A hosting platform takes a relay out of service if this check fails. A relay
- * with a full bucket still serves reads, so it passes.
+ * Answers `/health`. A hosting platform takes a relay out of service if this check fails. It fails
+ * if the relay is *superseded*: another process has claimed its bucket, so this one refuses every
+ * call of a mailbox. A relay with a full bucket still serves reads, so it passes.
  */
 function sendHealth(response: ServerResponse, mailboxes: MailboxService | undefined): void {
   const isFull = mailboxes?.isFull === true

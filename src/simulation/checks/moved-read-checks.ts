@@ -5,7 +5,6 @@
  *
  * The check applies only in runs without other faults. It leaves out requests through a peer that
  * has met no member yet, and writes held by fallbacks, which reach the owners later.
- * `ownersInRings` gives a key's owners in each ring that a peer uses, as one list for each ring.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
@@ -48,6 +47,8 @@ export class MovedReadChecks {
   ): void {
     if (status !== 'ok' || coordinator === undefined || !this.#knowsOthers(coordinator, askedAtMs))
       return
+    // `ownersInRings` gives the key's owners as one list for each ring that the peer uses. A peer
+    // that has acknowledged and is in none of those lists is a fallback.
     const owners = this.#cluster.ownersInRings(key, coordinator).flat()
     if (!acknowledged.every(peer => owners.includes(peer))) return
     const write = { request, atMs: this.#cluster.time.nowMs, w: Math.min(quorum, n), n }

@@ -223,8 +223,9 @@ export class SimulatedStorage implements Storage {
   }
 
   /**
-   * Puts an older state in place of the current one. Copied files can be told from the original,
-   * and a whole disk cannot.
+   * Rolls the disk back to a snapshot. `'files'` simulates that the store's files were copied back,
+   * which the peer can notice, because `mayBeCopy` then returns true. `'disk'` simulates a rollback
+   * of the whole disk, which `mayBeCopy` does not reveal.
    */
   restore(snapshot: StorageSnapshot, what: 'files' | 'disk' = 'disk'): void {
     this.#isCopy = what === 'files'

@@ -8,11 +8,17 @@ export type BackupSource = Uint8Array | Blob | Iterable<Uint8Array> | AsyncItera
 
 export interface ImportOptions {
   /**
-   * What to do with stale copies: those of a backup that is nearly as old as `tombstoneGraceMs`,
-   * and cached copies of values that old. They may have been deleted since, and their tombstones
-   * reaped. `'merge'` takes them, and each delete still holds for which a member or a mailbox has
-   * a grave: by default the latest half a million. Use it for a group's file. `'restore'` takes
-   * them, and brings such deleted values back. `'skip'` leaves them out.
+   * What to do with stale copies. A copy is stale if its backup is nearly as old as
+   * `tombstoneGraceMs`, or if it is a cached copy of a value that old. Its value may have been
+   * deleted since, and the owners may have dropped the delete's tombstone. All that then remains of
+   * the delete is a small record, its grave. By default, the latest half a million deletes have
+   * one.
+   *
+   * - `'merge'` imports stale copies. A deleted value stays deleted if a member or a mailbox still
+   *   has its grave. Use it for the backup of a group.
+   * - `'restore'` imports them, and also brings such deleted values back.
+   * - `'skip'` leaves them out.
+   *
    * Writes that the exporting peer had not delivered are never left out.
    * @default an old backup is refused, and stale cached copies are skipped
    */
@@ -42,14 +48,21 @@ export interface BackupProgress {
 
 export interface ForgetOptions {
   /**
-   * Milliseconds to wait for the delivery of unsent work. Batches that begin after the call prolong
-   * the wait by about a minute at most.
+   * Milliseconds to wait for the delivery of unsent work. A batch that is making progress prolongs
+   * the wait. Batches that begin after `forget` was called prolong it by about a minute at most.
    * @default until nothing has been delivered for the peer's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined
-  /** True gives up the work that is still unsent then. @default false */
+  /**
+   * If true, work that is still unsent after the wait is deleted too, and so is lost.
+   * @default false
+   */
   readonly force?: boolean | undefined
-  /** True delivers and counts, and rejects if the real call would, but deletes nothing. @default false */
+  /**
+   * If true, the call delivers unsent work, counts what is left, and rejects if a real sign-out
+   * would. It deletes nothing.
+   * @default false
+   */
   readonly checkOnly?: boolean | undefined
 }
 
@@ -63,8 +76,8 @@ export interface DeviceCalls {
    * Streams a backup of what this peer holds: replicas, deletes, unsent writes and cached copies.
    * It has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key
    * is saved as it is when it is read. A device leaves out the copies that have expired by its
-   * clock, and warns of that. What they had replaced stays replaced. The other copies keep their
-   * expiry. Emits `backup:progress`.
+   * clock, and warns of that. An import does not bring back the older values that those copies had
+   * replaced. The other copies keep their expiry. Emits `backup:progress`.
    *
    * A client cannot import, so give its file to `dynamesh restore`, which also runs its unsent
    * actions. The backup has no files, so an unsent photo, and the actions that wait for it, arrive

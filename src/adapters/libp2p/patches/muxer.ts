@@ -37,7 +37,7 @@ interface FrameHandler {
  */
 const roundTripEveryMs = 600_000
 
-/** Yamux that throws nothing when its connection is closed. */
+/** Returns yamux with all three fixes that the opening comment describes. */
 export function patchedYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
   const create = yamux({ keepAliveInterval: roundTripEveryMs, ...init })
   return () => {
@@ -75,7 +75,7 @@ function withBoundedAnswers(connection: MessageStream): MessageStream {
   let unread = 0
   connection.send = data => {
     const canSendMore = send(data)
-    // Such a frame is a bare header with a flag set.
+    // A ping, an opening or a reset is a header without a body, with a flag set in byte 3.
     const isControl = data instanceof Uint8Array && data.length === headerBytes && data[3] !== 0
     if (canSendMore) unread = 0
     else if (isControl && ++unread > unreadFramesMax)

@@ -41,7 +41,7 @@ const portableCipher = new ChaCha20Poly1305(newInstance())
 /**
  * Messages below this size go to a cipher in WebAssembly, which encrypts them in less time than it
  * takes to set up a call to OpenSSL. A runtime that is built on BoringSSL, as Bun and Electron are,
- * does not offer this cipher, so there all messages do.
+ * has no native ChaCha20-Poly1305, so there all messages go to WebAssembly.
  */
 const nativeBytesMin = getCiphers().includes(algorithm) ? 1200 : Number.POSITIVE_INFINITY
 
@@ -133,9 +133,9 @@ interface Decrypter {
 }
 
 /**
- * Saves a copy of each large message. Noise copies a message that came in several chunks into a new
- * buffer, because libp2p's own cipher decrypts in place. Ours does not, so Noise gets the message
- * as a single chunk, which it does not copy.
+ * Keeps Noise from copying each large message once more. Noise copies a message that came in
+ * several chunks into a new buffer, because libp2p's own cipher decrypts in place. Ours does not
+ * need that, so Noise gets the message as a single chunk, which it does not copy.
  */
 export function avoidCopies(connection: object): void {
   const stream = optionalPart<Decrypter>(optionalMemberParts.decrypter, connection)

@@ -36,8 +36,8 @@ export interface RingHealth {
   readonly durableOwners: Spread
   /**
    * The number of partitions whose owners are badly spread over the *zones*, such as data centres.
-   * With more zones than owners, that is two owners in one zone. If N is enough for all zones, it
-   * is a zone without an owner.
+   * If there are more zones than N, a partition counts if two of its owners share a zone. Otherwise
+   * it counts if some zone has none of its owners.
    */
   readonly zoneViolations: number
   /** Largest load of a member for its weight, divided by the mean: 1 is perfectly even. */

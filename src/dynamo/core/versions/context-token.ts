@@ -8,9 +8,10 @@
  * The first byte and the last four are the same in every version. The CRC tells two failures apart.
  * Bytes that were cut or altered fail it, and are *malformed*. Intact bytes that belong to another
  * version, cluster or key are *foreign*. The two *tags* are checksums that name the cluster and the
- * key. The MAC is what protects: an HMAC-SHA-256 over key and token under a key derived from the
- * cluster's secret. In an open cluster that key follows from the cluster's name, and the MAC is
- * only a longer checksum: anyone can forge a context there. Tokens are not encrypted.
+ * key. Only the MAC protects against forgery. It is an HMAC-SHA-256 of the record's key and the
+ * token, and its HMAC key is derived from the cluster's secret. An open cluster has no secret, and
+ * derives the HMAC key from its name. The MAC is then only a longer checksum, and anyone can forge
+ * a context. Tokens are not encrypted.
  *
  * An app may still hold tokens from the first stored format. They have the same version byte, and
  * encode their context differently (`dynamo/core/versions/earlier-releases/first-format.ts`). In
@@ -65,6 +66,7 @@ export function openContext(
   if (body[0] !== VERSION) throw foreign(`format version ${body[0]} instead of ${VERSION}`)
   const clusterTag = uint32At(body, 1)
   const keyTag = uint32At(body, 5)
+  // While the cluster's secret is being rotated, the seals in `others` are accepted too.
   const sealer = [seal, ...(seal.others ?? [])].find(({ tag }) => tag === clusterTag)
   if (sealer === undefined) {
     // Anybody can make the token of a cluster without a secret, so it does not count once there is

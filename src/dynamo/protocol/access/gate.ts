@@ -178,8 +178,8 @@ export class Gate extends Machine<GateDependencies> {
   }
 
   /**
-   * Returns true if the ticket is an operator's. In a cluster without an authority, every member is
-   * one.
+   * Returns true if the ticket is an operator's. A cluster has an *authority* if only an operator
+   * holds the keys that sign tickets. Without an authority, every member counts as an operator.
    */
   isOperator(ticket: Uint8Array | undefined): boolean {
     return this.#options.configuration.hasAuthority !== true || termsOf(ticket)?.role === 'operator'
@@ -206,6 +206,7 @@ export class Gate extends Machine<GateDependencies> {
   present(ticket: Uint8Array): void {
     this.dependencies.membership.setTicket(ticket)
     const show = (): void => {
+      // A repeat is skipped if a still newer ticket has replaced this one.
       if (this.dependencies.membership.record?.ticket !== ticket) return
       for (const peer of [...this.members.keys(), ...this.clients.keys()])
         this.io.send(peer, ticketsOf({ ticket }))

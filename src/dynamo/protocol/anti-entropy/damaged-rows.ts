@@ -87,7 +87,11 @@ export class DamagedRows extends Machine<DamagedRowsDependencies> {
     }
   }
 
-  /** Repairs one of the peer's own metadata rows. `rows` has the right content of each. */
+  /**
+   * Repairs one of the peer's own metadata rows. `rows` has the repair of each: a put of its right
+   * content, or a delete. Two rows are deleted: the replica id that a run leaves for the next
+   * (`takeMintingId`), and the stored skew of this peer's clock (`clockLeadKey`).
+   */
   *#repairMeta({ key }: BatchOperation): Task {
     const { absence, membership, member, fixedRows } = this.dependencies
     if (equalBytes(key, epochLeaseKey)) return member?.lease.renew()

@@ -41,11 +41,14 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 /** If a donor has sent nothing for this long, another peer may become the partition's donor. */
 const leaseMs = 4000
 /**
- * Longest wait for a donor that is not silent. Such a donor could be lying about having more
- * records, and never send them.
+ * After waiting this long, another peer may become the donor although the present donor's lease is
+ * live. The present donor could be lying about having more records, and never send them.
  */
 const waitMsMax = 60_000
-/** Longest wait of anti-entropy for a slow transfer: about 1 MiB at 32 kbit/s. */
+/**
+ * Longest wait of anti-entropy for a *slow transfer*, which here means data that creeps over a slow
+ * connection, and not the move of a partition. It is enough for about 1 MiB at 32 kbit/s.
+ */
 const transferWaitMsMax = 300_000
 /** A node with up to this many entries lists them instead of its children. */
 const listedMax = 16

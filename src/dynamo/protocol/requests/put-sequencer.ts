@@ -31,8 +31,8 @@ const notTried: PutAnswer = { ...nothingWritten, status: 'overloaded' }
 
 interface SequencedPut {
   /**
-   * `expected` is a put that has not arrived: a later put has overtaken it, as a small one may a
-   * large one.
+   * An `expected` put has not arrived, because a later put has overtaken it, as a small one may
+   * overtake a large one. An `open` put has arrived, and is not answered yet.
    */
   state: 'expected' | 'open' | 'acknowledged' | 'failed'
   /** The timers that wake the puts after this one. */
@@ -96,7 +96,10 @@ export class PutSequencer extends Machine<{ readonly io: Io }> {
     return sequenced
   }
 
-  /** Adds a placeholder for a put that has not arrived. It fails unless that put arrives soon. */
+  /**
+   * Adds a placeholder for a put that has not arrived. Unless that put arrives soon, it counts as
+   * failed, and the puts that wait for it are refused.
+   */
   #expect(name: string): SequencedPut {
     const sequenced: SequencedPut = { state: 'expected', waiting: new Set() }
     this.#puts.set(name, sequenced)

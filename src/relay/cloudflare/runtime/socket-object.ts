@@ -118,9 +118,10 @@ export abstract class SocketObject<Snapshot> {
   }
 
   /**
-   * Until `work` settles, pings reach the handlers, and the runtime answers none by itself. A
-   * mailbox needs that during an append. Its members take a pong as proof that they have missed
-   * nothing, so no pong may overtake the news of that append.
+   * Turns the runtime's automatic pongs off until `work` settles, so that the handlers answer the
+   * pings themselves. A mailbox needs that during an append, because its members take a pong as
+   * proof that they have missed nothing. Say that Ada appends while Ben pings. An automatic pong
+   * could reach Ben before the news of her append, and he would take himself to be up to date.
    */
   protected answerPingsDuring<Result>(work: Promise<Result>): Promise<Result> {
     if (this.#autoResponseHolds++ === 0) this.#state.setWebSocketAutoResponse()

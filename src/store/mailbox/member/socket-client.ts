@@ -3,8 +3,9 @@
  * are *segments*. This class matches answers to requests, and closes when the relay falls silent. A
  * false alarm is cheap, because each request can be repeated by HTTP or on the next socket.
  *
- * It also follows the name of the mailbox's newest segment, the *head*. So a heartbeat can prove
- * that nothing has changed, and save a request for the *listing* of all segments.
+ * It also remembers the name of the mailbox's newest segment, the *head*. The relay promises to
+ * announce a new head before it answers a later ping. So if the head is still the same when the
+ * pong arrives, nothing had changed, and the member need not ask for the *listing* of all segments.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { MailboxSocket, RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'

@@ -119,9 +119,11 @@ export class FailedWrites {
   refused(entry: OutboxEntry, reason: RefusalReason, outcome: PutOutcome | undefined): void {
     const { state } = entry
     if (!this.#entries.contains(entry) || state.stage !== 'waiting') return
-    // Say that a restore has lost Ben's tick of a box, and his write that unticks the box is
-    // rejected. That write only removes what is gone anyway (`onlyRemovesLost`). His later edits do
-    // not need it, so they are not refused with it.
+    // The later entries that are built on this one are refused with it, with one exception. Say
+    // that Ben ticks a box, and the servers are then restored from a backup that lacks his tick. He
+    // unticks the box, and the owners reject that write. All it does is remove a tick that the
+    // owners no longer have (`onlyRemovesLost`). His later edits do not need that removal, so they
+    // stay in the queue.
     const later = state.onlyRemovesLost && state.isAccepted ? [] : this.#entries.builtOn(entry)
     for (const each of later) {
       each.mayBeStoredElsewhere ||= entry.mayBeStoredElsewhere
@@ -185,6 +187,7 @@ export class FailedWrites {
     for (const each of retried) this.waitAgainIfRefused(each)
     this.#steps.rows.updateTogether(retried)
     const saved = this.#steps.rows.save(entry)
+    // `false` means not urgent: the keys join the sender's backlog.
     for (const { name } of retried) this.#steps.sender.wake(name, false)
     await saved
   }
@@ -217,6 +220,8 @@ export class FailedWrites {
 
   waitAgainIfRefused(entry: OutboxEntry): void {
     if (entry.state.stage !== 'refused') return
+    // `before` is the entry's state from before the refusal. `rebases` counts how often the write
+    // was sent again after a rejection (`rebasing.ts`). That has a limit, and a retry counts anew.
     entry.state.before.rebases = 0
     this.#entries.move(entry, entry.state.before)
     this.#steps.show(entry)
@@ -224,8 +229,10 @@ export class FailedWrites {
   }
 
   /**
-   * Takes out a write that nobody relies on. Its callers hear of the failure only when its row is
-   * deleted. Otherwise a reload could send a write of which they were told that it had failed.
+   * Takes a write that nobody relies on out of the outbox. It first waits for the disk to delete
+   * the entry's row, and then tells the callers of the failure. In the other order, Ada could be
+   * told that her write has failed and reload the page, which would find the row and send the
+   * write.
    */
   #withdraw(entry: OutboxEntry, failure: PutOutcome): void {
     this.#steps.invariants.assert(
@@ -270,6 +277,7 @@ export class FailedWrites {
   #rollBack(entry: OutboxEntry, restored: readonly OutboxEntry[]): void {
     for (const earlier of restored) {
       earlier.accept()
+      // A draft becomes an ordinary waiting write. `true` marks it as accepted.
       if (earlier.stage === 'draft') this.#entries.move(earlier, new Waiting(true))
       else if (!this.#entries.contains(earlier)) this.#entries.add(earlier)
     }
