@@ -72,6 +72,7 @@ export interface FileInternals extends Pick<FileQueue, 'enqueue'> {
   wake(): void
 }
 
+/** How long a sign-out without a running peer waits to hear whether the server has lost files. */
 const verifyMsMax = 2500
 
 /** Opens the files of a device, and goes on sending those that are unsent. */
@@ -231,6 +232,7 @@ class DeviceFiles implements Files {
       const file = checkedReference(reference)
       const signal = reader.signal('signal')
       reader.finish()
+      // `false` leaves the file free to be evicted from the cache. `keep` passes `true`.
       const stored = await this.#fetcher.obtain(file, false, this.#untilClosed(signal))
       const blob = file.key === undefined ? stored : await decrypt(stored, file.key)
       if (this.#forgotten.signal.aborted) throw closedError()
@@ -255,6 +257,8 @@ class DeviceFiles implements Files {
         try {
           return void (await this.#fetcher.obtain(file, true, ended))
         } catch (error) {
+          // If the network is away, or the file is not uploaded yet, this tries again. Any other
+          // error is thrown, unless the files were closed, which `#mustBeOpen` reports instead.
           if (isTransient(failedView(diskError(error)))) await pauseAfter(failures + 1, ended)
           else if (!this.#closed.signal.aborted) throw error
         }
@@ -287,8 +291,10 @@ class DeviceFiles implements Files {
     if (this.#isForgotten) return
     this.#mustBeOpen()
     const isForced = options?.force === true
-    // The peer refuses a sign-out while it has unsent work, so it is asked before any file is
-    // deleted.
+    // The app may sign out of the peer next, and the peer refuses that while it has unsent work.
+    // The user would then stay signed in, but without her files. So `checkOnly` first asks whether
+    // the peer would refuse. Without a running peer, this only looks for sent files that the server
+    // has lost. Those count as unsent, and make `#erase` refuse.
     if (!isForced) {
       const peer = this.#peer
       const isPeerRunning = peer !== undefined && peer.stopped().snapshot() === undefined
@@ -298,8 +304,10 @@ class DeviceFiles implements Files {
   }
 
   /**
-   * Updates the count of unsent files before a sign-out. Another tab may have added a file, the
-   * last failure of an upload may be out of date, and a restore may have lost a sent file.
+   * Brings the state of the unsent files up to date before a sign-out. It reads the rows again,
+   * because another tab may have added a file. The message `'changed'` clears the last failure of
+   * an upload, which may be out of date, and wakes the sender. Last it looks for sent files that
+   * the server has lost in a restore.
    */
   async #refreshUnsent(): Promise<void> {
     await this.#rows.reread().catch(() => {})

@@ -2,9 +2,14 @@
  * Turns a query of an index into a live value. While it has a subscriber, one loop runs the query,
  * shows the result if it differs, and sleeps until the index changes or an entry expires.
  *
- * An index is *whole* once it has been through its entire list, perhaps in an earlier visit. It is
- * *settled* while it has all that the device can know, including the device's unsent edits
- * (`running-index.ts`).
+ * An index follows the change feed of its list, and has two flags (`running-index.ts`):
+ * - It is *whole* once it has indexed the entire list, perhaps in an earlier visit of the page. It
+ *   stops being whole when the feed begins to send the entire list anew.
+ * - It is *settled* while it is as up to date as the device can be, with the device's unsent edits.
+ *   After each start or restart it is unsettled, until the feed has caught up or the owners are
+ *   found to be away.
+ *
+ * So an index that was stored yesterday is whole today, but not yet settled.
  */
 import { isStoreError } from '../dynamo/core/errors.ts'
 import type { Known } from '../store/api/collections.ts'
@@ -59,7 +64,9 @@ export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
     running.watchers.add(watcher)
     signal.addEventListener('abort', () => woken.abort())
     // An unsettled index may be outdated. At the start its rows are better than nothing. But once
-    // Ada has seen a settled result, a restart of the index must not show her an older one.
+    // Ada has seen a settled result, a restart of the index must not show her an older one. So the
+    // shown result then stays until the index has settled again (`mayBeStepBack`). The exception is
+    // an index that is not whole: its partial results are shown while it is being built.
     let hasSettled = false
     while (!signal.aborted && !stopped.aborted) {
       woken = new AbortController()

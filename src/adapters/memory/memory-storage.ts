@@ -1,9 +1,9 @@
 /**
  * A storage that lives in memory: for tests, demonstrations and peers that keep nothing.
  *
- * Contents survive `close()` and `open()` of the same object, as a disk survives a restart, and are
- * gone with it. Keys are kept sorted lazily: a write appends, and the first scan after writes
- * merges what is new.
+ * The rows last as long as the storage object. They survive its `close()` and `open()`, as a disk
+ * survives a restart. Keys are sorted lazily: a write only appends its key, and the next scan
+ * merges the new keys into the sorted list.
  */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type {

@@ -20,7 +20,10 @@ import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
 
-/** A read may resolve before its value has reached the live values of a follower tab. */
+/**
+ * How long a follower tab waits between reading the changed entries and showing their answer. In
+ * such a tab, a read may resolve before the live queries have the value that it has read.
+ */
 const followerLagMs = 50
 const readsAtOnce = 16
 const backoff = { firstMs: 200, longestMs: 5000 }
@@ -103,7 +106,7 @@ export class Answers {
     oldWatch?.stop()
   }
 
-  /** The ids of the wanted answers that have not arrived, or have arrived without their input. */
+  /** The ids of the wanted answers that have not arrived, or that must be watched again. */
   #missingIds(actions: readonly StoredAction[]): string[] {
     const missing = [...this.#wantedIds].filter(id => !this.#arrived.has(id))
     // A `stub` is an answered action whose input a back end has taken out of the device's queue

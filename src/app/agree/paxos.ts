@@ -62,7 +62,9 @@ export const oneReplica: Majority['read'] = { r: 1, sloppy: false }
 export interface StateStore {
   read(): Promise<Reading>
   write(state: State, context: Reading['context']): Promise<unknown>
-  /** A ballot above `promised`, for a proposer who has lost so many rounds. */
+  /**
+   * Returns a ballot above `promised`. `roundsLost` counts the rounds that this attempt has lost.
+   */
   ballotAbove(promised: Ballot, roundsLost: number): Ballot
   /** Is awaited after a lost round and its backoff. */
   beforeRetry?(): Promise<void>
@@ -92,7 +94,11 @@ export function majorityOf(peer: Pick<Peer, 'ring'>): Majority {
   return { read: { r: count, sloppy: false }, write: { w: count, sloppy: false } }
 }
 
-/** One attempt to change the value of a key. It takes five requests if nobody else tries. */
+/**
+ * One attempt to change the value of a key. If nobody else tries, it takes five requests: a read,
+ * the write of the promise and a confirming read, then the write of the value and a confirming
+ * read.
+ */
 export class Paxos<Value> {
   /** True once a value has been proposed. It may take effect, even if the attempt fails. */
   hasProposed = false

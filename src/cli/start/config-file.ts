@@ -14,7 +14,7 @@ import { parseJsonSource, type Problem } from './config-syntax.ts'
 
 /** Largest configuration file in bytes; a larger one is refused. */
 const configBytesMax: number = 1024 * 1024
-/** More problems than a configuration has fields mean that it is another file. */
+/** The most problems to report. A file with more than these is probably no configuration at all. */
 const problemsMax = 32
 
 /** Reads `file`; returns values by the names of `flags`. Throws `ERR_CONFIG` with all problems. */

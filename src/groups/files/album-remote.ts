@@ -105,9 +105,9 @@ export class AlbumRemote implements Remote {
 }
 
 /**
- * Picks the error to report when all relays have failed, and prefers one that may pass. Say that
- * one relay refuses a file, and the other is unreachable. The caller gets the network error and
- * tries again, because the second relay may still take the file.
+ * Picks the error to report when all relays have failed, and prefers one that may be temporary. Say
+ * that one relay refuses a file, and the other is unreachable. The caller gets the network error
+ * and tries again, because the second relay may still take the file.
  */
 function leastFinalError(failures: readonly unknown[]): unknown {
   const withCode = (code: StoreError['code']): unknown =>

@@ -66,7 +66,8 @@ type Ask = (about: Omit<LinkOpening, 'answer'>) => Promise<boolean>
 
 /**
  * Opens a link of any kind, with its questions and errors. `onDone` gets the group, or `undefined`
- * after a device link or a refusal. Replace the page's address there, since it has a secret.
+ * after a device link or a refusal. In `onDone`, replace the page's address, because the link in
+ * it has a secret.
  *
  * @example const { question, error, answer } = useLinkOpening(groups, location.href, opened => location.replace(`#/${opened?.id ?? ''}`))
  */

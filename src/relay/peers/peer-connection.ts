@@ -22,7 +22,7 @@ const policyViolation = 1008
 export interface ConnectionIdentity {
   /** The id is unique among the connections of one router. */
   readonly id: number
-  /** The address that the connection counts for. */
+  /** The peer's network address. The connection counts against the relay's limits for it. */
   readonly address: string
   /** The random challenge that the peer must sign to register. */
   readonly nonce: string

@@ -165,7 +165,8 @@ export class PushServer implements PushRoute {
     const { deliveries } = this
     const changed = notified(record, request)
     const recipients = recipientsOf(record, request)
-    // A group in which nobody else has subscribed costs no write.
+    // An unchanged record means that the request is a replay, which is ignored. A notice without
+    // recipients is dropped too, so a group in which nobody else has subscribed costs no write.
     if (changed === record || recipients.length === 0) return undefined
     const newPushes = recipients.filter(each => deliveries.needsNewPush(id, each))
     if (newPushes.length > 0) {

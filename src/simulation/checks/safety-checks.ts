@@ -173,13 +173,13 @@ export class SafetyChecks {
    * same request id. A replica that still holds the first write, or a sibling that lists it as
    * superseded, must not give the request a new dot.
    *
-   * Only a dot that was never seen before counts as new, because another replica may have
-   * coordinated the retry, and have sent its own dot here. There are three exceptions: a damaged
-   * disk forgets writes; a write may be reported after it was superseded; and within one batch, an
-   * earlier write may push a request off the superseded list.
+   * Another replica may have coordinated the retry, and have sent its own dot here, which is
+   * allowed. So the check skips a dot that the simulation has seen before, or that the copy's
+   * context already covers. It also skips the damaged peer, whose disk forgets writes.
    *
-   * `isDurable` is false for a record that the coordinator is only sending. The verdict then waits
-   * for `#checkSentAgain`.
+   * `isDurable` is true for a record that has reached the peer's disk, and a second write is then
+   * reported at once. It is false for a record that the coordinator is only sending. The verdict
+   * then waits for `#checkSentAgain`.
    */
   #checkWrittenOnce(
     peer: PeerId,
@@ -197,10 +197,11 @@ export class SafetyChecks {
         this.#requestByDot.has(`${toMapKey(key)}/${formatDot(dot)}`) ||
         (copy !== undefined && covers(copy.context, dot))
       if (isKnownDot) continue
-      // A *witness* is a stored sibling which proves that the replica knew the request: it is that
-      // write, or lists it as superseded. That list is bounded. If the batch has several writes,
-      // the first may have pushed the request off the list before the second was made. So the list
-      // counts only if the new dot is the actor's very next one.
+      // A *witness* is a stored sibling which proves that the replica knew the request: it is the
+      // first write itself, or it names that write in its list of superseded writes. That list is
+      // bounded, and one batch can have several writes of the key. An earlier write of the batch
+      // may have pushed the request off the list, so that the replica no longer knew it. So the
+      // list counts only if the new dot is the actor's very next one after the stored copy.
       const isActorsNextWrite =
         copy !== undefined && counterOf(copy.context, dot.actor) + 1 === dot.counter
       const witness = before.find(
@@ -422,8 +423,9 @@ export class SafetyChecks {
     for (const [key, record] of asked.filter((_, number) => numbers.includes(number))) {
       const durable = this.#everDurable.get(copyName(replica, key)) ?? emptyContext
       // A put that two coordinators have each written has two dots, which are *twins*. Say that
-      // this replica has had one twin, and has reaped the delete of it. It then knows that the
-      // request is deleted, and acknowledges the other twin without storing it.
+      // this replica has stored one twin, the key was then deleted, and the tombstone was reaped.
+      // When the other twin arrives, the replica knows from its request id that this write is
+      // deleted. It rightly acknowledges that twin without storing it.
       const isTwinReaped = ({ request }: Sibling): boolean =>
         this.#dropped.has(copyName(replica, key)) &&
         (this.#dotsByRequest.get(request) ?? []).some(dot => covers(durable, dot))
@@ -475,9 +477,9 @@ export class SafetyChecks {
   }
 
   /**
-   * A context names only the last `seenWritesMax` writes by their request ids. This is true for a
-   * write that so many others have followed. Such a write may reappear if it is retried, or if a
-   * second coordinator stored it.
+   * Returns true if at least `seenWritesMax` writes of the key have followed this one. A context
+   * names only that many writes by their request ids, so it no longer names this write. The write
+   * may then reappear if it is retried, or if a second coordinator stored it.
    */
   #isLongAgo(request: RequestId): boolean {
     const writes = this.#history.of(this.#history.get(request)?.key ?? '')

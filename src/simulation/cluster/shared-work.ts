@@ -98,7 +98,7 @@ function verdictCache(): MemberVerifier {
   }
 }
 
-/** Rings that are remembered; the oldest is forgotten first, and computed again when asked for. */
+/** The most rings that are cached. The least recently used one is evicted first. */
 const RINGS_MAX = 32
 /** For all clusters of the process: tests make the same few rings again and again. */
 const ringOf = ringCache()

@@ -1,6 +1,10 @@
 /**
- * The initial value of a live query: which server-rendered rows it accepts, and what it shows of
- * them before its first read.
+ * The first value of a live query in a page that a server has rendered.
+ *
+ * The server reads some entries of a list with `renderedEntries`, or one with `renderedEntry`, and
+ * sends them with the page as plain JSON. These are the *rendered rows*. The page passes them to a
+ * live query as the option `initial`, so that it has something to show before its own first read.
+ * This file checks that the rows belong to that query, and turns them into the query's value.
  */
 import { hooksOf } from '../extension/hooks.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
@@ -16,18 +20,22 @@ import { unknownEntries, unknownEntry } from './unknown.ts'
 export type LiveRows<Value> = LiveEntries<Value> | LiveEntry<Value>
 
 /**
- * Rows that were read before a change which this page has shown, as when a router has fetched them
- * ahead of a click. They are merged with the device's copy like any others, but never shown alone.
+ * Rendered rows that the server read before a change which this page has already shown. Say that a
+ * router fetches the rows ahead of Ada's click, and she renames a task meanwhile. Showing those
+ * rows as they are would bring the old name back. So they are shown only after they have been
+ * merged with the device's copy.
  */
 export const outdatedRows: WeakSet<Rendered> = /* @__PURE__ */ new WeakSet()
 
+/** True if the rows were rendered for this peer's cluster, and for its user if it has one. */
 export function isForPeer({ user, cluster }: RenderedRows, peer: object): boolean {
   return (hooksOf(peer).user ?? user) === user && Reflect.get(peer, 'cluster') === cluster
 }
 
 /**
  * Returns `initial` if it was rendered for this collection and this `part`, which is an entry's id
- * or a range. While there is no collection yet, rows of any list are accepted.
+ * or a range. A page has no collection until its peer has loaded. Until then, only `part` is
+ * compared.
  */
 export function renderedForQuery<Value>(
   initial: Rendered<Value> | null | undefined,

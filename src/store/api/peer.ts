@@ -138,8 +138,9 @@ export interface Peer
    */
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult>
   /**
-   * Yields the key's siblings now, after every change that this peer learns of, and whenever `from`
-   * changes. If the owners do not answer, it starts with this peer's local copy, or yields nothing
+   * Yields the key's siblings now, and after every change that this peer learns of. It also yields
+   * when the result's `from` changes, which says whether the owners or the local copy answered.
+   * If the owners do not answer, it starts with this peer's local copy, or yields nothing
    * until the key is known. It goes on over reconnections and restarts of servers. It ends with a
    * `break`, by its `signal`, or when the peer stops.
    *
@@ -148,8 +149,8 @@ export interface Peer
   watch(key: KeyInput, options?: WatchOptions): AsyncIterable<WatchChange>
   /**
    * Yields a range of a list now, and again whenever an item in it is added, changed or deleted, or
-   * `from` changes. Like {@link watch}, it starts with what this device keeps if the owners do not
-   * answer. Only the items that have changed travel.
+   * the result's `from` changes. Like {@link watch}, it starts with what this device keeps if the
+   * owners do not answer. Only the items that have changed travel.
    *
    * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list and the bounds, `ERR_CLOSED`
    *
@@ -290,7 +291,7 @@ export interface Peer
    * `evict` those that are gone for good. A second call joins the same wait.
    *
    * A device first sends its outbox. While unsent writes wait for a server, it takes new writes as
-   * usual, and the signal gives the leave up: the peer runs on. With an empty outbox the peer
+   * usual, and `signal` cancels the leave: the peer runs on. With an empty outbox the peer
    * begins to leave. From then on the signal aborts only the wait, and the peer keeps leaving. A
    * write then no longer goes into the outbox, so it fails unless a replica takes it.
    *
@@ -334,7 +335,8 @@ export interface Peer
   expireTickets(peerId: string, options?: ExpireTicketsOptions): Promise<ExpireTicketsResult>
   /**
    * Calls the `ticket` function of this tab now, as after a login or a change of grants. All tabs
-   * get that ticket. Rejects with `ERR_NOT_ADMITTED` if it gives none, and no other tab helps.
+   * get that ticket. If the function gives none, the `ticket` functions of the other tabs are
+   * tried. Rejects with `ERR_NOT_ADMITTED` if those give no suitable ticket either.
    *
    * @example await peer.renewTicket()
    */

@@ -22,7 +22,10 @@ interface KeyValueStore {
 /** Times are milliseconds since 1970, and 0 for never or unknown. */
 export interface RestoreRecord {
   readonly atMs: number
-  /** The servers have all that they had acknowledged before this time. */
+  /**
+   * The servers still have every write that they had acknowledged before this time. It is the time
+   * of the backup or, after several restores in quick succession, of their oldest backup.
+   */
   readonly backupAtMs: number
   /**
    * The time spans whose writes the recent restores have lost, as a flat list: backup time, restore
@@ -32,8 +35,10 @@ export interface RestoreRecord {
    */
   readonly lostSpansMs?: readonly number[]
   /**
-   * The time of the last restore that may have undone changes of teams, such as a removal. A
-   * restore with `isEndOfStream` does not count, because its backup has all those changes.
+   * The time of the last restore that may have undone changes of teams, such as a removal or the
+   * withdrawal of an invitation. When this time changes, the app's server ends all open
+   * invitations. A restore with `isEndOfStream` does not count, because its backup has all those
+   * changes.
    */
   readonly rolledBackAtMs: number
 }
@@ -42,7 +47,8 @@ export interface RestoredBackup {
   /** When the backup began, or the time of a continuous backup's last segment. */
   readonly backupAtMs?: number | undefined
   /**
-   * True for the latest restore point of a continuous backup, which has every revocation. So open
+   * True for a restore to the latest point of a continuous backup that has no gaps. Such a restore
+   * undoes no removal and no withdrawal, so it leaves `rolledBackAtMs` as it is, and open
    * invitations stay valid.
    */
   readonly isEndOfStream?: boolean | undefined
@@ -54,8 +60,10 @@ export async function markRestored(
 ): Promise<void> {
   const previous = await lastRestore(peer)
   const atMs = Date.now()
-  // A device that has been away since before the previous restore hears only of this one. So a
-  // restore that follows soon also reports what the previous one has lost.
+  // Say that Ada's device is offline during two restores. It then hears only of the second, but the
+  // first may have lost her writes too. So this record also reports what the previous restore has
+  // lost, if that was less than `retainedWriteMsMin` ago. That is how long a device keeps its
+  // acknowledged writes in order to send them again.
   const isSoonAfter = previous.backupAtMs > 0 && atMs - previous.atMs < retainedWriteMsMin
   const earlierSpansMs = isSoonAfter
     ? [...(previous.lostSpansMs ?? [previous.backupAtMs]), previous.atMs]

@@ -5,7 +5,8 @@
  * An attempt has a *try* for each of the peer's addresses, one after the other, until one leads to
  * an admitted *session*, which is a connection with its hello exchange. A try has a short timeout,
  * so that a dead address does not hold up the next. One extra *long try* at the end gives a slow
- * link its chance. Each failure is diagnosed as an *obstacle* (`obstacles.ts`).
+ * link its chance. Each failure is diagnosed as an *obstacle* (`obstacles.ts`). A value of the type
+ * `DialTry` is one try, also where its variable is called `attempt`.
  *
  * An app may join by a URL. That URL is first resolved to addresses through its *list of peers*,
  * the file `dynamesh.json` that the web server there serves (`../peer-list.ts`). The URL's own host
@@ -113,9 +114,10 @@ const staggerMs = { poll: 500, longest: 300_000 } as const
 
 /**
  * A server that has just restarted tells each returning client to wait for `waitMs`, to spread out
- * their handshakes. This returns the shorter time that a device with unsent work waits instead. It
- * is not zero, because all tabs fetch the list of peers within about four seconds, and a hundred
- * handshakes on top of that would stall the app's server.
+ * their handshakes. This returns the shorter time that a device with unsent work waits instead.
+ * Such a device does not dial at once either. For about four seconds the app's server is busy
+ * sending the list of peers to all returning tabs, and a hundred handshakes in that time would
+ * stall it.
  */
 const shortenedDelayMs = (waitMs: number): number => Math.min(waitMs, 4000 + waitMs / 3, 14_000)
 
@@ -232,6 +234,7 @@ export class Dialler {
   ): Promise<PeerId> {
     let list: PeerList | undefined
     const server = parseAddress(webSocketAddress(new URL(url)))
+    // The app itself has named this URL, so `true` lets it be a private address.
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
       if (barrier !== undefined) throw new Error(barrier.message)
@@ -317,7 +320,13 @@ export class Dialler {
     return list
   }
 
-  /** Returns why this peer may not dial the address at all, or `undefined` if it may. */
+  /**
+   * Returns why this peer may not dial the address at all, or `undefined` if it may.
+   *
+   * `isLocal` lets a page dial a private address. A page normally must not, because another peer
+   * could announce such addresses to make it probe its user's network. By default it may if the
+   * cluster was joined by a private address, or if a list of peers has named one.
+   */
   #barrier(
     address: ParsedAddress,
     isLocal = this.#dependencies.isLocal() || this.#allListed().some(isPrivateText)

@@ -30,7 +30,8 @@ import type { Terminal } from '../../shell/terminal/terminal.ts'
 
 export interface FileLocations {
   /**
-   * The app's bucket, if it has one. Its files are then there, and only pass through its folder.
+   * The app's bucket, if it has one. The files are then stored in the bucket, and only pass through
+   * the folder `uploads` on their way there.
    */
   readonly bucket?: FilesBucket | undefined
   /** The folder of the running app. */

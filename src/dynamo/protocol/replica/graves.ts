@@ -121,8 +121,9 @@ export class Graves extends Machine<GravesDependencies> {
    * task, `of` includes them, so an arriving write that they cover is dropped.
    *
    * `dropBuried` is the caller's task that removes this peer's own copies of the deleted writes.
-   * The graves are stored only after it. This peer never fetches a grave that it has stored. So if
-   * it stored them first and then crashed, nothing would remove those copies any more.
+   * The graves are stored only after it. Say that Ben's peer stored the grave of "red" first, and
+   * crashed before it had removed its copy of "red". A peer never fetches a grave that it has
+   * stored. So that grave would not arrive again, and nothing would remove the copy any more.
    */
   *receive(graves: readonly Grave[], dropBuried: Task<boolean>): Task<boolean> {
     const byPlace = new Map<string, readonly Grave[]>()

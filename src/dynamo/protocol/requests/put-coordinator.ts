@@ -88,6 +88,11 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   readonly #put: PutCall
   readonly #name: string
   readonly #commit: LocalCommit
+  /**
+   * `recipients` maps each peer that is sent the write to the owners for which it gets that copy:
+   * itself if it is an owner, and the absent owner if it is a fallback. `ownHints` are the owners
+   * for which the coordinator stores a hint itself.
+   */
   readonly #plan: SendingPlan
   /** Owners in either ring at any time since the put began. Any other peer is a fallback. */
   #everOwners = this.owners
@@ -139,8 +144,10 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
         this.#write = write
         ownHints = hints.toHint(ownHints, key, record)
         inspector?.wrote(key, write.siblings)
-        // Step 2 usually begins now, so that all N disks write at the same time. It waits for the
-        // local disk if the commit has further writes, or if that disk has failed lately.
+        // Step 2 usually begins now, so that all N disks write at the same time. In two cases it
+        // waits for the local disk. One is that this disk has failed lately. The other is that the
+        // app has added further writes to the same commit, such as a history record. If that commit
+        // failed here, other peers could be left with the history of a write that never happened.
         if (this.#commit.complete(write.dot) === 'alone' && !coordinator.hasDiskFailed)
           this.#replicate()
         return acknowledgement(routing.self, this.id, key, ownHints)
@@ -195,8 +202,10 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
     const record = peer === this.#from && this.#callerHasValue ? sizesOnly(delta) : delta
     this.tally = ask(this.tally, peer)
-    // `isOwn` says that this peer is the write's author. A retry of a stored write, which has the
-    // `wallTime` 0, does not claim that, because its record may hold what others wrote.
+    // With `isOwn`, this peer declares that it has just minted the write for a caller of its own.
+    // The receiver then holds this peer responsible for it, as when one dot turns up with two
+    // values. A retry of a stored write, which has the `wallTime` 0, does not claim that, because
+    // its record may hold what others wrote.
     const isOwn = this.#from === this.dependencies.routing.self && this.#write.wallTime > 0
     const send = (): void =>
       this.send(peer, {
@@ -331,6 +340,7 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
       ...recipients.keys(),
       routing.self
     ])
+    // This asks for one peer that is not `used` yet. `false` means that it need not be an owner.
     const [fallback] = this.#put.sloppy
       ? firstReachable(routing, this.partition, 1, false, used)
       : []
@@ -340,19 +350,22 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   }
 
   /**
-   * Returns true if a fallback may stand in for the peer `from`. If the disk here is backlogged
-   * too, a slow owner is a sign that the ring is overloaded. A fallback is then worth its load only
-   * to a put that would otherwise fail.
+   * Returns true if a fallback may stand in for the peer `from`. That is always so if `from` is
+   * unreachable. But if it is only slow, the whole ring may be overloaded, and a fallback would add
+   * to the load.
+   *
+   * This server judges that by its own disk. It is *backlogged* while writes wait long for that
+   * disk, and *recovering* for a while after the backlog has exceeded a write's timeout. In either
+   * state, a fallback is worth its load only to a put that would otherwise fail.
    */
   #mayFailOver(from: PeerId): boolean {
     const { routing, shedding, fallbacks } = this.dependencies
     if (!routing.isReachable(from)) return true
     const isQuorumAtRisk = isShort(this.tally)
     if (!isQuorumAtRisk) return !shedding.isBacklogged && !shedding.isRecovering
-    // The quorum is at risk. Until this server is backlogged and has missed a deadline itself
-    // (`isRecovering`), the slow owner may just have a hung disk, so a fallback is always allowed.
-    // After that the ring is likely overloaded, and a token bucket (`fallbacks`) limits the extra
-    // load.
+    // The quorum is at risk. Unless this server is both backlogged and recovering, the slow owner
+    // may just have a hung disk, so a fallback is allowed. If it is both, the ring is likely
+    // overloaded, and a token bucket (`fallbacks`) limits the extra load.
     return !(shedding.isBacklogged && shedding.isRecovering) || fallbacks.take()
   }
 
@@ -364,6 +377,10 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     )
   }
 
+  /**
+   * Answers the caller at the deadline, and stores hints for the peers that have not replied. If
+   * the local disk is still writing, the put goes on, so that the write is still replicated.
+   */
   protected expire(): void {
     for (const peer of this.tally.pending) this.#keepHints(this.#plan.recipients.get(peer) ?? [])
     this.#settle(this.#hasQuorum() ? 'ok' : 'quorum')
@@ -379,7 +396,13 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     if (this.#write !== undefined) spawn(this.dependencies.hints.keepMissed(owners, this.#put.key))
   }
 
-  /** Three kinds of refusal are worth another attempt. After any other, the peer is replaced. */
+  /**
+   * Handles a peer that has refused its copy. Usually `giveUp` replaces that peer, but it is sent
+   * the write again in three cases:
+   * - It is the caller's peer, and no longer has the large value.
+   * - It does not know yet that it is an owner, and the put is *strict*, which means not sloppy.
+   * - It may have refused only the hint that came with its copy.
+   */
   #refusedBy(from: PeerId, status: ReplicaStatus): void {
     if (status === 'failed' && from === this.#from && this.#callerHasValue) {
       // The caller's peer was sent its copy without the value. But it has stopped waiting for the

@@ -3,7 +3,8 @@
  *
  * Ada removes Cy by announcing a new link in a *roster* at the relays. Ben has been offline, and
  * still has the old link. If his peer synced before it read the roster, it would give his edits to
- * Cy, and would carry her later edits to the new link.
+ * Cy. It would also take the edits that Cy has made since her removal, and carry them to the new
+ * link.
  *
  * So each check of the roster grants a lease, during which the gate is open. Between two checks the
  * device waits for a change of the roster by a long poll. While a WebSocket to the roster is open,
@@ -150,7 +151,8 @@ export class RosterGate implements NetworkGate {
     const unsubscribe = this.isOpen.subscribe(isOpen => isOpen || end())
     stopped.addEventListener('abort', end)
     Promise.race(polls).then(end, end)
-    // The pause above has used a part of the lease, and the next check gets as much time again.
+    // The poll must end before the lease does. The pause above has used `beforeLongPoll` of the
+    // lease, and the same time is set aside at its end for the next check.
     const pollMsMax = gateMs.lease - 2 * gateMs.beforeLongPoll
     await pause(this.#host.environment, pollMsMax, pollEnded.signal)
     end()

@@ -45,7 +45,7 @@ const unchanged = <Value>(): JsonCodec<Value> => ({
 /** The last line of a stream that is complete. */
 const lastLine = '{"end":true}\n'
 const linesHeaders = { 'content-type': 'application/x-ndjson' }
-/** A write for each item of a page would take longer than reading it. */
+/** The lines of a page are sent in chunks of this size, because one write per item is slow. */
 const charactersPerWrite = 65_536
 const progressEveryMs = 250
 
@@ -188,7 +188,10 @@ export const byteStream: AnswerFormat<AsyncIterable<Uint8Array>> = {
   receive: incoming => incoming.chunks()
 }
 
-/** Sends an empty answer, and only then runs the function that the call has returned. */
+/**
+ * Sends an empty answer, and only then runs the function that the call has returned. This is for a
+ * call that blocks the peer's thread, and so could not answer while it runs.
+ */
 export const acknowledgement: AnswerFormat<() => void, Promise<void>> = {
   send: async (act, { response }) => {
     sendJson(response, {})

@@ -74,7 +74,8 @@ export async function relabel(
 ): Promise<readonly ContextSeal[]> {
   const label = await storedCluster(storage)
   if (label !== configuration.cluster && former.some(({ cluster }) => cluster === label))
-    // `withShare` lets the commit use the reserve of a full disk.
+    // A storage keeps some space in reserve, which ordinary writes may not use. `withShare` lets
+    // this commit use it, so that the move also works on a full disk.
     await storage.write(withShare(await relabelling(storage, configuration)))
   const seals = await formerSeals(storage)
   return seals.map(([tag, key]) => sealWithKey(configuration.cluster, tag, Uint8Array.from(key)))

@@ -66,8 +66,9 @@ export class RangeScan {
     this.remaining = reverse
       ? { ...this.remaining, before: key }
       : { ...this.remaining, from: concatBytes(key, zeroByte) }
-    // A large item is fetched by a request of its own, which other peers may have answered than
-    // those that answered for the rest of the page.
+    // The source is recorded for each key, because a large item is fetched by a request of its own.
+    // The peers that answer that request may differ from those that answered for the rest of the
+    // page.
     this.addSource(from, replied)
     if (!hasValue(record)) return
     this.items.push({ key, record })
