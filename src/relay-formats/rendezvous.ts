@@ -20,10 +20,11 @@ export const replacedMessage =
 export const headerBytes = 4
 export const chunkBytesMax: number = 32 * 1024
 /**
- * A sender splits a circuit's bytes into chunks whose lengths are multiples of this size, so that a
- * chunk's length tells whether more follows. After a chunk of 2,048 bytes, the receiver expects
- * another, and waits longer for a pong that may be queued behind it. A chunk of 2,000 bytes was the
- * end of what the sender had to send. USB marks the end of a transfer in the same way.
+ * When a sender splits a circuit's bytes into chunks, the length of every chunk but the last is a
+ * multiple of this size. So a chunk's length tells whether more is likely to follow. After a chunk
+ * of 2,048 bytes, the receiver expects another, and waits longer for a pong that may be queued
+ * behind it. A chunk of 2,000 bytes was the end of what the sender had to send. USB marks the end
+ * of a transfer in the same way.
  */
 export const cutBytes = 1024
 export const isCut = ({ length }: Uint8Array): boolean => length > 0 && length % cutBytes === 0
@@ -63,10 +64,10 @@ export interface Challenge {
   readonly version: number
   readonly nonce: string
   /**
-   * Says that the relay sends smaller chunks on a slower connection. A peer can then take a long
-   * silence for a dead relay, since no large chunk can be the cause. Every relay of this release
-   * sets the field. Only pages of release 0.10.0 read it, and without it they wait longer before
-   * they give a relay up.
+   * Says that the relay sends smaller chunks on a slower connection. A long silence then means a
+   * dead relay, since no large chunk can be the cause. Every relay of this release does so, and
+   * peers of this release do not read the field. It is sent for pages of release 0.10.0, which
+   * without it wait longer before they give a relay up.
    */
   readonly isPaced?: unknown
 }

@@ -9,6 +9,10 @@
  * - The *mesh* exists only in a member. It listens, gossips, and keeps the peer reachable through
  *   relays. Its *rendezvous* finds the peers at a `dynamesh relay`.
  *
+ * Two things are called a relay here. One is a member that forwards connections for others, by
+ * libp2p's circuit relay (the option `relay`). The other is the program `dynamesh relay`, which is
+ * no member, and which also introduces peers to each other (the option `relays`).
+ *
  * A peer's *reach* says how well it is connected, and an *obstacle* why it is not. As the port
  * allows, a message may be lost. None is ever invented, changed or merged.
  *
@@ -63,8 +67,8 @@ export interface Libp2pNetworkOptions {
   /** Name of the cluster; it names the gossip topic. */
   readonly cluster: string
   /**
-   * Addresses to listen on; `/p2p-circuit` and `/webrtc` stand for relays and for WebRTC through
-   * them.
+   * Addresses to listen on. With `/p2p-circuit`, this peer can be dialled through a relay. With
+   * `/webrtc`, it accepts WebRTC connections that are set up through a relay.
    */
   readonly listen: readonly string[]
   /**
@@ -89,8 +93,8 @@ export interface Libp2pNetworkOptions {
   /** The keys from which the topics at those relays are derived. @default none */
   readonly clusterKeys?: readonly Identity[]
   /**
-   * The cluster has neither a secret nor is it open: it dials nobody beyond this machine, and turns
-   * away proxies and other sites' pages.
+   * True if the cluster has neither a secret nor an authority, and was not declared open. The peer
+   * then dials nobody beyond this machine, and turns away proxies and other sites' pages.
    * @default false
    */
   readonly isLocalOnly?: boolean
@@ -128,7 +132,8 @@ export interface Libp2pNetwork extends Network {
 
 /**
  * A network that is not started. `start` rejects with `ERR_LISTEN` when an address cannot be
- * listened on, and with `ERR_CONFIG` when the installed libp2p lacks a part that a guard needs.
+ * listened on, and with `ERR_CONFIG` when the installed libp2p lacks a private member that this
+ * adapter relies on.
  */
 export function libp2pNetwork(options: Libp2pNetworkOptions): Libp2pNetwork {
   return new Libp2pPeerNetwork(options)
@@ -362,9 +367,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       listening: () => manager.getAddrs().map(own => own.encapsulate(`/p2p/${this.peerId}`)),
       probeDuplicate: addresses => this.#probeDuplicate(addresses),
       changed: peer => {
-        // The peer's addresses on the LAN have changed. Announcing none first makes the next
-        // announcement count as new, which ends the backoff, and aborts a dial of the former
-        // addresses.
+        // The peer's addresses on the LAN have changed. They are cleared first, so that the
+        // supervisor takes the second call for a first announcement. It then ends its backoff, and
+        // aborts a dial of the former addresses. Both calls pass `false` for `isNewcomer`, which is
+        // for a peer that has just arrived at a relay.
         this.#supervisor.announce(peer, [], false)
         this.#announced(peer, this.#rendezvous?.addressesOf(peer) ?? [], false)
       }
@@ -445,7 +451,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#cancelReview()
     this.#removePlatformListeners()
     await Promise.all([...this.#sessions.values()].map(session => session.close()))
-    // The rendezvous stops this late because the goodbyes may travel through its relays.
+    // The rendezvous stops only after the sessions have closed, because their goodbye messages may
+    // travel through its relays.
     this.#rendezvous?.stop()
     await this.#host?.libp2p.stop()
   }
@@ -518,7 +525,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #admitted(session: Session, connection: Connection): void {
     const [host, port] = endpointOf(connection.remoteAddr)
     this.#host?.pendingConnections?.admitted(host, Number(port), session.peer)
-    // The frames of a stranger are limited, and an admitted peer is freed of that limit.
+    // Until a peer is admitted, the stream multiplexer accepts only a few frames from it, as a
+    // defence against floods. This lifts that limit.
     trustMuxer(connection)
     this.#sessionTable.opened(session)
     if (this.#sessionTable.current(session.peer) === session)
@@ -632,9 +640,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   /**
-   * Called when a relay has found that this device has moved to another network, as from Wi-Fi to
-   * mobile data. A connection that has been silent since the stall at `stalledMs` used the old
-   * network, and will not recover, so it is aborted at once.
+   * Called when this device has moved to another network, as from Wi-Fi to mobile data. The sign is
+   * that its socket to a relay has been silent since `stalledMs`, while a new socket to that relay
+   * works. Any other connection that has been silent since then used the old network too, and will
+   * not recover, so it is aborted at once.
    */
   #pathChanged(stalledMs: number): void {
     for (const session of this.#sessionTable.all())
@@ -719,8 +728,9 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       options: this.#options,
       host: () => this.#host?.libp2p,
       ownAddresses: () => this.#addresses,
-      // `edgeAddresses` has addresses only for another server. A member must reach that very
-      // server, if need be through a load balancer, while any server will do for a client.
+      // A server may be reachable only through a load balancer. Any server will do for a client,
+      // but a member must reach one particular server, and so also dials it through the balancer.
+      // `peer` is a server if it has `edgeAddresses`.
       isBehindBalancer: peer =>
         this.#handlers?.isClient !== true &&
         (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,

@@ -10,8 +10,8 @@
  *
  * A full storage has a *reserve* beyond its limit, for urgent writes such as deletes. A batch's
  * `reserveShare`, from 0 to 1, says how much of that reserve it may use. Say that the storage is
- * exactly at its limit. Ada's new entry has a share of 0, and is refused. Ben's small batch in the
- * same commit has a share of 1, and is admitted.
+ * exactly at its limit. A batch with a new entry has a share of 0, and is refused. A small batch
+ * that the peer needs to go on running has a share of 1, and is admitted, even in the same commit.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

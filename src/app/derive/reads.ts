@@ -123,8 +123,9 @@ export class Reads {
       try {
         return fromOwners(await read(this.#allOwners()))
       } catch (error) {
-        // Without `r`, the read has needed only one owner. A degraded read would need that owner
-        // too, so the error is passed on.
+        // `#allOwners` sets no `r` if the list has a single owner, or under full replication. A
+        // degraded read would then need the same one replica that has just failed, so the error is
+        // passed on.
         if (!isOutage(error) || this.#allOwners().r === undefined) throw error
         this.#degradeUntil(read)
       }

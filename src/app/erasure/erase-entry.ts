@@ -33,13 +33,14 @@ import { forEachConcurrently, requestsAtOnce } from '../../store/support/semapho
  * Deletes an entry together with its history and its shared text, as a data protection request
  * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
  * earlier changes that still wait, so remove its data from other services yourself. The files that
- * the entry refers to stay, so read it and its `conflicts` first, and delete them with `mesh.files.delete`. If
- * it rejects, call it again. `peer` is that of the back end.
+ * the entry refers to stay, so read it and its `conflicts` first, and delete them with
+ * `mesh.files.delete`. If `eraseEntry` rejects, call it again. `peer` is that of the back end.
  *
- * Pass the entry's own list, such as `team.visits.in('2027-03')`. The call may take four seconds.
- * The entry's rows in the lists of the option `derived` go too, and a hook on such a list may
- * still get the deleted row. If you call `derive` yourself, erase each row as well. What an
- * action, a hook or a job has copied into a plan or a step's result can stay for 60 days.
+ * As `collection`, pass the very list that has the entry, such as `team.visits.in('2027-03')`. The
+ * call may take four seconds. The entry's rows in the lists of the option `derived` go too, and a
+ * hook on such a list may still get the deleted row. If you call `derive` yourself, erase each row
+ * as well. What an action, a hook or a job has copied into a plan or a step's result can stay for
+ * 60 days.
  *
  * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
  *
@@ -52,8 +53,8 @@ export async function eraseEntry(
 ): Promise<void> {
   if (typeof Reflect.get(Object(collection), 'list') !== 'string' || typeof id !== 'string')
     throw new StoreError('ERR_OPTIONS', 'eraseEntry needs a peer, a collection and an id.')
-  // The write's coordinator would add a history record for each delete, unless its author says that
-  // it is an erasure.
+  // A write's coordinator normally adds a history record for each delete. `writingAs` marks these
+  // deletes as an erasure, so that they get none.
   await writingAs({ via: 'erasure' }, async () => {
     const { hadEvents } = await eraseOnce(peer, collection.list, id)
     const derivedRows = async () =>

@@ -52,7 +52,8 @@ export function mustBePlainWrite({ headers, method }: Request): void {
         'accept-encoding': 'identity'
       }
     )
-  // Of `gzip, chunked` Node.js undoes only the chunks. RFC 9112, section 6.1, has 501 for that.
+  // With `Transfer-Encoding: gzip, chunked`, Node.js joins the chunks but does not decompress them,
+  // so compressed bytes would be stored. RFC 9112, section 6.1, asks for 501 here.
   if (!/^(chunked|identity)?$/i.test(headers.get('transfer-encoding') ?? ''))
     throw new HttpError(
       501,

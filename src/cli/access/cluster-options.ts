@@ -32,7 +32,10 @@ export function networkFlag(invocation: Invocation): string | undefined {
   return ['join', 'relay', 'invite-file'].find(flag => invocation.has(flag))
 }
 
-/** False if the command asks the peer of a data folder. --data outranks the variable. */
+/**
+ * True if the command joins the cluster over the network, and false if it asks the peer of a data
+ * folder. An invite in `DYNAMESH_INVITE` is ignored if --data is given.
+ */
 export function isOverNetwork(invocation: Invocation, terminal: Terminal): boolean {
   if (networkFlag(invocation) !== undefined) return true
   const takesInvite = Object.hasOwn(invocation.command.flags, 'invite-file')

@@ -136,8 +136,9 @@ function mailboxesOf(invocation: Invocation, terminal: Terminal): RelayMailboxOp
 }
 
 /**
- * Warns if the relay ignores `PORT`. A hosting service such as Render names a port there, and its
- * proxy is on another machine.
+ * Warns if the relay ignores `PORT`. A hosting service such as Render sets that variable to the
+ * port that its proxy connects to, from another machine. By default the relay listens on its own
+ * port and only on loopback, where that proxy cannot reach it.
  */
 function hostingWarning(invocation: Invocation, { environment }: Terminal): string | undefined {
   if (!environment['PORT']) return undefined

@@ -45,7 +45,7 @@ export const ringCommand: Command = {
   }
 }
 
-/** Partitions by owner, most first. */
+/** How many partitions each peer owns. The peer with the most comes first. */
 function shares(ring: RingInfo): readonly (readonly [peerId: string, partitions: number])[] {
   const counts = new Map<string, number>()
   for (const owners of ring.owners)

@@ -30,7 +30,7 @@ const byteOrderMark = 0xfeff
 const recordSeparator = 0x1e
 const separators = new Set([space, tab, comma, byteOrderMark, recordSeparator])
 
-/** Throws `ERR_VALUE_MALFORMED` where no further record can be found. */
+/** Throws `ERR_VALUE_MALFORMED` if a record exceeds the size limit, or an array is never closed. */
 export async function* recordTexts(
   chunks: AsyncIterable<string>
 ): AsyncGenerator<RecordText, void> {

@@ -7,8 +7,9 @@
  * of fields (`records.ts`).
  *
  * A `Field` describes the type of an entry, or of one of its fields (`values/field.ts`). Its `type`
- * is the CRDT, which a collection with a codec lacks. `rules.isDefined` says that the model comes
- * from `defineModel`.
+ * is a CRDT data type, such as a counter. A collection may instead store plain values through a
+ * codec, and then `type` is `undefined`. `rules.isDefined` is true if the model comes from
+ * `defineModel`.
  */
 import { hash } from 'node:crypto'
 import { entryNameOf } from '../data/entries/entry-format.ts'
@@ -38,8 +39,9 @@ export class RowReader {
   readonly #rules: RecordRules
   readonly #choices: ImportChoices
   /**
-   * True if a flag, such as `--rename` or `--skip`, changes rows that the model would take as they
-   * are. At the start, `columns.unmet` has all columns that such flags name.
+   * True if a flag such as `--rename` or `--skip` is given, which may change even a row that the
+   * model would accept. It is computed before the first row, when `columns.unmet` still has every
+   * column that these flags name.
    */
   readonly #isReshaping: boolean
 
@@ -66,7 +68,10 @@ export class RowReader {
     // A record without an entry has nothing to convert.
     if (!('entry' in record)) return record
     const { key, entry: input } = record
-    // A plain row comes from another program, so its types may differ from the model's.
+    // A plain row is *foreign*: it comes from another program, which may write the text "42" where
+    // the model means a number. If the model comes from `defineModel`, such a row is always
+    // converted. So is a record with *long numbers*, which JavaScript would round. A text field
+    // gets all their digits, and those that are left are refused, or rounded with `--round`.
     const isForeign = wrapped === undefined && this.#rules.isDefined
     if (hasLongNumbers || isForeign) {
       const entry = this.#converted(key, input, isForeign)
@@ -76,9 +81,9 @@ export class RowReader {
   }
 
   /**
-   * Converts a record only if the model refuses it as it is, or if a flag reshapes it. So an export
-   * comes back exactly. That includes a record that `hasIssues`, whose entry broke its schema
-   * already when it was exported.
+   * Tries to convert a record, but returns the original if the model accepts that and no flag
+   * reshapes it. So importing an export gives exactly the exported entries. The original is also
+   * preferred if it `hasIssues`, which means that it broke its schema already when it was exported.
    */
   #convertedIfNeeded(record: Extract<ImportedRecord, { readonly entry: unknown }>): ImportedRecord {
     const { key, entry: input } = record
@@ -121,7 +126,8 @@ export class RowReader {
     if (id !== undefined && !this.#isField(id, field, !isNamedId)) cells.delete(id)
     const read = (cell: string, target: Target): unknown => this.values.fromCell(cell, target)
     // The entries may be single values, such as counters. Then one column must hold the whole
-    // entry.
+    // entry. But if such a value is an object by default (`fallback`), the columns are read as the
+    // fields of that object.
     const hasNoFields = isSingleValueType(field) && !isPlainObject(field.fallback)
     const wholeEntryCell = takeCell(ownColumns.value)
     if (wholeEntryCell === undefined && !hasNoFields)
@@ -194,7 +200,8 @@ export class RowReader {
     const read = (part: unknown, { column, field, kind }: Target): unknown =>
       this.values.fromJson(part, { column, field, kind, isForeign })
     if (isPlainObject(input)) return this.#entryOf(Object.entries(input), field, read)
-    // A null in place of a whole entry must not empty all its fields.
+    // The input is no object. It is converted only if the entry is a single value. `read` may turn
+    // a null into the default value, which for an entry with fields would empty them all.
     return isSingleValueType(field) ? read(input, { column: 'value', field }) : input
   }
 

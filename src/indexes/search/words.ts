@@ -20,7 +20,10 @@ const accents =
 const apostrophes = /[‘’ʻʼ´`\u200c]/gu
 /** NFKD would join a fraction to the digit before it, and turn 1½ into 11⁄2. */
 const fractions = /[¼-¾⅐-⅟]/gu
-/** Both blocks begin at a multiple of 16. Keyboards differ in which digits they have. */
+/**
+ * The Arabic and the Persian digits, which are folded to 0 to 9 because keyboards differ in which
+ * they have. Both ranges begin at a multiple of 16, so a digit's value is its code modulo 16.
+ */
 const arabicDigits = /[\u0660-\u0669\u06f0-\u06f9]/gu
 const invisibles = /\p{Default_Ignorable_Code_Point}/gu
 
@@ -46,12 +49,18 @@ const specialLetters = new RegExp(`[${Object.keys(plainLetters).join('')}]`, 'gu
 const katakana = /[ァ-ヶ]/gu
 const katakanaOffset = 0x60
 
-/** Korean has spaces, but attaches particles and joins compounds, so it is treated like these. */
+/**
+ * The scripts that are written without spaces between words. Korean (Hangul) has spaces, but is
+ * listed too, because it attaches particles to words and joins compounds.
+ */
 const unspacedLetters = ['Han', 'Hiragana', 'Katakana', 'Hangul', 'Thai', 'Lao', 'Khmer', 'Myanmar']
   .map(script => `\\p{Script=${script}}`)
   .join('')
 const unspacedRun = new RegExp(`([${unspacedLetters}ー][${unspacedLetters}ー\\p{M}]*)`, 'u')
-/** A zero-width space ends a word. Within a run it does not, because a query would lack it. */
+/**
+ * A zero-width space ends a word. But before a letter of a script without spaces it is ignored: a
+ * user would not type it, and her query must still match the letters on both sides as one run.
+ */
 const zeroWidthBreaks = new RegExp(`\\u200b(?![${unspacedLetters}])`, 'gu')
 const wordOrEmoji =
   /[\p{L}\p{N}][\p{L}\p{N}\p{M}']*|\p{Extended_Pictographic}|\p{Regional_Indicator}{2}/gu

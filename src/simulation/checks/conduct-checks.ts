@@ -175,8 +175,8 @@ export class ConductChecks {
   }
 
   /**
-   * Call when a caller's get has ended. An answer from `'kept'` is the peer's cached copy, for
-   * which no replica was asked to vouch, so it is not checked.
+   * Call when a caller's get has ended. An answer from `'kept'` is the peer's cached copy, and not
+   * a quorum's answer, so the rules for read repair and for "not found" do not apply to it.
    */
   got(call: AskedCall, answer: GetAnswer, record: StoredRecord | undefined): void {
     if (answer.status === 'quorum') this.#checkMissedQuorum(call)
@@ -212,8 +212,8 @@ export class ConductChecks {
   }
 
   /**
-   * How long a peer has run with the ring that it has. It is `-Infinity` for a peer without a start
-   * time.
+   * How long a peer has run with the ring that it has. It is `-Infinity` for a peer that is not
+   * running.
    */
   #steadyMs(peer: PeerId): number {
     const { startedAtMs } = this.#cluster.peer(peer)

@@ -26,7 +26,7 @@ import { Visitors } from './visitors.ts'
 export interface WorkloadProfile {
   readonly clients: number
   readonly keys: number
-  /** Items of a list that they read and write as well, and read in order. */
+  /** The number of items in one list. Clients use them like other keys, and also read ranges. */
   readonly listItems: number
   readonly operations: number
   /** Least W that is asked for. */
@@ -38,7 +38,7 @@ export interface WorkloadProfile {
   readonly deletesPerCent: number
   /** Calls of a thousand that ask for a strict quorum. */
   readonly strictPerMille: number
-  /** Short-lived peers that write a key of their own, one after the other (`visitors.ts`). */
+  /** The number of short-lived peers, which all write one extra key in turn (`visitors.ts`). */
   readonly visitors: number
   /** Maximum value size; 0 for just enough bytes to be unique. */
   readonly valueBytesMax: number

@@ -4,8 +4,9 @@
  * order to decode and edit entries.
  *
  * The module can declare them in two ways. It may export the result of `defineModel`, which the
- * code calls `rules`. Or it may export an object `collections` with the options of each collection
- * (`listedIn`), perhaps beside the result of `defineTeams` (`rulesIn`).
+ * code calls `rules`. Or it may export an object `collections` with the options of each collection,
+ * which `listedIn` reads. Beside that object it may export the result of `defineTeams`, which
+ * `rulesIn` finds.
  */
 import { access } from 'node:fs/promises'
 import modules, { type ResolveHookSync } from 'node:module'

@@ -40,8 +40,9 @@ export const accountsPrefix = '@accounts:'
 export const allRooms: Uint8Array = roomKey(new Uint8Array()).subarray(0, -1)
 
 /**
- * True if all items of a list may be read. `prefix` must be a whole `listPrefix`: a shorter prefix
- * would select other lists.
+ * True if all items of a list may be read. Unlike a grant's prefix, this `prefix` is no path. It is
+ * the bytes with which all keys of that list begin (`listPrefix` in `../ring/two-part-key.ts`).
+ * Anything else gives false, because a shorter prefix would select other lists too.
  */
 export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolean {
   // With a slash appended, a whole prefix parses as the key of an item whose id is that slash.
@@ -91,7 +92,8 @@ export function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly
   const shortest = name.startsWith(accountsPrefix) ? 1 : 0
   for (let length = shortest; length <= path.length; length++) {
     // A prefix covers a path only if it ends at a separator: just after a slash, or just before a
-    // slash or a colon. The two ends of the path count as slashes.
+    // slash or a colon. So `tasks` covers `tasks/1` and `tasks:home/1`, but not `tasks2/1`. The
+    // empty prefix and the whole path always count as ending at a separator.
     const last = length === 0 ? SLASH : path[length - 1]
     const next = length === path.length ? SLASH : path[length]
     const isAtSeparator = last === SLASH || next === SLASH || next === COLON

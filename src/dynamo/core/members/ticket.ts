@@ -8,8 +8,8 @@
  * which has to prove its own key on each connection: so it is no secret, and travels in the peer's
  * member record.
  *
- * During a key rotation a ticket is signed with each key. A peer accepts it if it trusts any of
- * them.
+ * While the cluster's key is being replaced, a ticket is signed with both the old and new keys. A
+ * peer accepts it if it trusts any of them.
  *
  * A client's ticket also lists its *grants*: its permissions on key prefixes (`grants.ts`).
  */
@@ -47,8 +47,9 @@ export interface TicketTerms {
   /** The limits that the issuer has set. */
   readonly limits?: Partial<Limits>
   /**
-   * Has no effect, and no new ticket has it. Tickets up to release 0.10.0 can, and their signature
-   * covers it. So it is read, and written again to check that signature.
+   * Has no effect, and no new ticket has it. But tickets that were issued up to release 0.10.0 may
+   * have it, and their signature covers it. So it is still read, and is part of the bytes against
+   * which that signature is checked.
    */
   readonly barsOlderPeers?: true
 }
@@ -170,8 +171,9 @@ export function checkTicket(
         : 'the ticket of the peer is not of this cluster: another secret, or another cluster name'
     )
   if (hasExpired(terms, nowMs)) throw refused('the ticket of the peer has expired')
-  // A clock that is behind cannot tell whether a ticket has expired. A ticket without an end needs
-  // no clock, so servers that boot in 1970 still admit each other.
+  // If a ticket seems to be issued in the future, this peer's clock may be behind, and could miss
+  // that the ticket has expired. So the ticket is refused. One that never expires is exempt, so
+  // that servers which boot with their clocks at 1970 still admit each other.
   const needsClock = nowMs > 0 && terms.expiresMs !== neverExpires
   if (needsClock && terms.issuedMs > nowMs + clockSkewMsMax)
     throw refused(
@@ -185,7 +187,9 @@ export function hasExpired({ expiresMs }: TicketTerms, nowMs: number): boolean {
   return expiresMs !== neverExpires && expiresMs < nowMs
 }
 
-/** What a ticket says, whoever signed it; `undefined` for bytes that are none. */
+/**
+ * Reads a ticket's terms without checking its signature. Returns `undefined` if it is malformed.
+ */
 export function termsOf(ticket: Uint8Array | undefined): TicketTerms | undefined {
   try {
     return ticket && readTicket(ticket).terms

@@ -51,11 +51,11 @@ export function putSibling<Value extends ValueSize>(
 }
 
 /**
- * One write as a delta record: the new sibling, and the part of `record` that its writer had seen.
- * When it is merged into any copy of the key, it drops the siblings that its writer had seen. Say
- * that Ada's put was retried, so that it is stored under two dots, and Ben overwrites the key after
- * reading only one of them. His delta drops both, and also the writes that Ada's put had
- * superseded.
+ * One write as a delta record: the new sibling, and a context with its dot and the dots of all that
+ * its writer had seen. When it is merged into any copy of the key, it drops the siblings that its
+ * writer had seen. Say that Ada's put was retried, so that it is stored under two dots, and Ben
+ * overwrites the key after reading only one of them. His delta drops both, and also the writes that
+ * Ada's put had superseded.
  *
  * The new sibling lists the request ids of the dropped writes, and of those that its writer saw at
  * other replicas. The new sibling's dot must be new to the record and to the context.
@@ -108,8 +108,9 @@ export function seenAfterPut(
   const others = writes.filter(write => write.request !== request)
   return {
     context: afterPut(context, dot, stamp),
-    // The list is cut to its limit. A value that expires has a fake entry in it, with its creation
-    // time (`beginning.ts`). That entry goes first, so that it is never cut off.
+    // The list is cut to its limit. For a value that expires, one entry is no write, but a marker
+    // with the value's creation time (`beginning.ts`). The marker goes first, so that it is never
+    // cut off.
     writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax)
   }
 }

@@ -96,7 +96,9 @@ export function writeSuperseded(out: Writer, { request, dot }: SupersededWrite):
   out.message(2, nested => writeDot(nested, dot))
 }
 
-/** Reads the field that `outer` has just come to. */
+/**
+ * Reads a nested `SupersededWrite` message. The caller has just read its field number from `outer`.
+ */
 export function readSuperseded(outer: Reader): SupersededWrite {
   const reader = outer.message(SUPERSEDED_BYTES_MAX)
   let request: RequestId | undefined

@@ -4,8 +4,9 @@
  * and evicts it from the ring. Clients learn only of revoked members.
  *
  * The list is bounded. When it is full, it forgets its oldest revocation of a peer that was no
- * member. Forgetting a revocation must not let its peer in again. So `operator.ts` adds to a full
- * list only if all tickets of the peer that would be forgotten have expired.
+ * member. Forgetting a revocation must not let its peer in again. Say that revoking Ben would push
+ * Ada's revocation off the list. `operator.ts` then revokes Ben only if all of Ada's tickets have
+ * expired.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -4,8 +4,10 @@
  *
  * Each change gives the list a new *version*, which means something only to this run of this owner.
  * A page says which versions it spans, so a watcher sees whether it has missed one. A watcher that
- * cannot be sent a page loses its lease and is told to ask again: it then catches up from the log,
- * and nothing is queued for it.
+ * cannot be sent a page loses its lease and is told to ask again: it then catches up from the
+ * list's change log on the disk (`list-logs.ts`), and nothing is queued for it. The log's *tally*
+ * is the list's running hashes and counts. Each page carries those hashes, to name the state of the
+ * list that it leads to.
  *
  * A watcher's *lease* is its subscription. It ends after a time, or after a number of bytes, unless
  * the watcher renews it.
@@ -202,7 +204,9 @@ export class LivePages extends Machine<LivePagesDependencies> {
     }
   }
 
-  /** Ends a watcher's lease. The page without a state tells the watcher to ask again. */
+  /**
+   * Ends a watcher's lease, and sends it an empty page without a `state`, which means "ask again".
+   */
   #dismiss(live: LiveList, peer: PeerId): void {
     const { prefix: list } = live.log
     this.#release(live, peer)

@@ -66,7 +66,7 @@ export class Delivery extends Machine<DeliveryDependencies> {
   storedAtMs: number = Number.NEGATIVE_INFINITY
   readonly #target: PeerId
   readonly #isStopped: () => boolean
-  /** Rows that fill a message, by the size of the last ones. */
+  /** How many rows are expected to fill a message, judging by the sizes of the rows last read. */
   #rowsMax = firstRows
   /**
    * `#inFlight` counts the slices under way, and `#window` is how many the target has shown that it

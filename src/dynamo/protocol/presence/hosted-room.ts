@@ -1,14 +1,19 @@
 /**
  * The server side of a presence channel, or *room*. A room lives in the memory of one peer, its
- * *host*. Each participant, or *visitor*, holds a lease that its peer renews with `visit` messages.
- * The field `said` is a visitor's published state, such as a cursor position. A *guest* is a
- * visitor whose lease is at this host, and a *reader* is a peer that subscribes to the room.
+ * *host*. Other peers send it `visit` messages, which begin and renew two kinds of lease:
+ * - A *reader* is a peer that subscribes to the room, and is sent its changes.
+ * - A *visitor* is one participant whom a peer publishes in the room. A peer may have several. On
+ *   the wire a visitor is a `Stay`, whose field `said` is her state, such as a cursor position.
+ *
+ * A host's *guests* are the visitors whose leases it holds itself, unlike those that it hears of
+ * from another host.
  *
  * Each peer chooses its host from the same ranked list of candidates, so usually all choose the
- * same. But say that Ada reaches the first candidate, and Ben only the second. Ben's host then
- * subscribes to Ada's, as a host does to every candidate that ranks above it. Ada's host subscribes
- * to Ben's in return. Each passes the other's guests on to its own readers, so Ada and Ben see each
- * other as long as their hosts are connected.
+ * same. But say that Ada reaches the first candidate, A, while Ben reaches only the second, B. The
+ * room then has two hosts. A host subscribes to every candidate that ranks above it, so B
+ * subscribes to A. A host also subscribes to each host that reads from it, so A subscribes to B.
+ * Each passes the other's guests on to its own readers, so Ada and Ben see each other as long as A
+ * and B are connected.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
@@ -25,8 +30,8 @@ import { RoomReaders } from './room-readers.ts'
 import { nameOf, presenceMs, VisitorTable } from './visitor-table.ts'
 
 /**
- * A timer that is later than this means that the host was busy or suspended, and has not read the
- * renewals that wait for it.
+ * If the timer that expires leases fires more than this late, the host was busy or suspended.
+ * Renewals may then have arrived that it has not read yet, so it expires no lease at that time.
  */
 const lateMs = 500
 
@@ -122,7 +127,10 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     return []
   }
 
-  /** A host that refuses is asked again with the next renewal. */
+  /**
+   * Is called with another host's answer to this host's subscription. Even a refusal needs no
+   * action here, because the `RoomLink` asks again at its next renewal.
+   */
   answered(): void {}
 
   /** The better candidates for hosting this room, and the hosts that subscribe to this one. */
@@ -138,8 +146,8 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
   }
 
   /**
-   * Enters the visitors whose state the message has (`said`), and extends their leases and those in
-   * `renewed`.
+   * Adds or updates the visitors in `said`, for which the message has a state. Then it extends
+   * their leases, and those of the visitors in `renewed`, for which it has only the ids.
    */
   #admit(from: PeerId, { said, renewed }: MessageOf<'visit'>): VisitStatus {
     if (said.length + renewed.length === 0) return 'ok'

@@ -2,8 +2,8 @@
  * A *watch* reports the changes of a key or a list to a caller. This is the watching peer's side,
  * and `watch-server.ts` is the owner's. It works by long polling: the watcher holds a lease at one
  * owner, which replies when its copy changes. An idle key costs one renewal every 40 seconds. An
- * owner that goes away or loses the key is replaced by the next. A watcher that owns the key itself
- * needs no lease, because it gets the writes.
+ * owner that goes away or no longer owns the key is replaced by the next. A watcher that owns the
+ * key itself needs no lease, because it gets the writes.
  *
  * A *lease* is a subscription that ends unless it is renewed. Each renewal is a `fetch` with the
  * version that the owner told last. The owner answers as soon as its version differs from that one.
@@ -109,7 +109,10 @@ class Lease extends Machine<RequestDependencies> {
     this.io.report({ type: 'watched-changed', name: watchName(this.#watched) })
   }
 
-  /** Also called when a connection closes: the owner may have lost the lease. */
+  /**
+   * Is called when a renewal could not be sent, and also when the connection closes. In both cases
+   * the owner may no longer have the lease, so it is soon taken anew.
+   */
   unsent(to: PeerId): void {
     if (to !== this.#remoteOwner) return
     this.#version = 0
@@ -151,6 +154,7 @@ class Lease extends Machine<RequestDependencies> {
     const rank = (peer: PeerId): number =>
       2 * Number(this.#cutOff.has(peer)) + Number(routing.isJoining(peer))
     const except = new Set([routing.self])
+    // `true` asks for owners only, without fallbacks.
     const reachableOwners = firstReachable(routing, this.#partition, Infinity, true, except)
     return reachableOwners.toSorted((a, b) => rank(a) - rank(b))[0]
   }

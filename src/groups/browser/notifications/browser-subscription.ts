@@ -37,9 +37,10 @@ export function hasPush(): boolean {
 }
 
 /**
- * In a page that a tap on a notification has opened, an iPhone may report the permission as
- * `'default'`. A browser ends its subscription when the user takes the permission back, so in that
- * case a subscription that still exists counts as the permission.
+ * True if the user allows notifications. In a page that a tap on a notification has opened, an
+ * iPhone may report the permission as `'default'` although she has granted it. So with `'default'`,
+ * an existing subscription counts as the permission: the browser would have ended the subscription
+ * if she had taken the permission back.
  */
 export async function isPermitted(): Promise<boolean> {
   if (!hasPush() || Notification.permission === 'denied') return false

@@ -2,9 +2,10 @@
  * Finds and keeps the edits of this device that its group never got.
  *
  * Cy edits offline, and Ada removes her meanwhile. Cy's edits are then only in her peer's storage.
- * She cannot ask the group what it has, so this file compares her storage with what her device
- * knows to be uploaded (`uploaded-entries.ts`). In doubt it lists an edit, since an owner who
- * accepts the edits skips those that the group has (`accept-edits.ts`).
+ * Cy can no longer ask the group which of them it has. So this file compares her storage with what
+ * her device knows that it has uploaded (`uploaded-entries.ts`), and lists the rest. An owner of
+ * the group can then review these edits, and *accept* them into the group (`accept-edits.ts`).
+ * Accepting skips the edits that the group has already, so in doubt an edit is listed.
  *
  * If Cy is invited again or becomes a viewer, her device starts with an empty storage. Before it
  * deletes the old one, it *sets the edits aside*: it copies them into its record of the group. They
@@ -113,11 +114,13 @@ export async function setStorageAside(
   }
   const old = await open(links[0] ?? storage, storage, options as Partial<PeerOptions>)
   try {
-    // Are the edits that this device has uploaded sure to be in the group? For a member who has
-    // become a viewer they are. For Cy, who comes back after a removal, they are not. The owner may
-    // have changed the link by `force`, without reading the mailbox that Cy uploaded to. Or a thief
-    // of her other device may have led this one to a link of his own. So Cy keeps all her edits,
-    // until she sees them in the group.
+    // The group's current invite tells why the storage is set aside. If it is read-only, Cy is a
+    // viewer, and the edits that she has uploaded in good time count as being in the group.
+    //
+    // Otherwise Cy is back after a removal, and an upload proves nothing. Ada may have changed the
+    // link with `force`, which skips reading the mailbox that Cy uploaded to. Or a thief who has
+    // Cy's other device may have moved this device to a link of his own, so that her uploads never
+    // went to the group. So all her edits are kept until she sees them in the group.
     const trustsUploads = isReadOnly((await groupWithId(host, id)).invite)
     const edits = await retryIfLeaderCloses(async () => {
       await PublicPeer.internalsOf(old).engineLink.call('freeze', {})
@@ -143,9 +146,11 @@ const isAddress = (key: Uint8Array): boolean => isAddressList(toMapKey(partsOf(k
  * Lists this device's current values and deletes, except those that are sure to have reached the
  * group. Without `trustsUploads`, it lists all of them.
  *
- * `uploaded.isSettled` has three answers for an entry. True: it was uploaded well before the link
- * changed, so the group has it. False: it was uploaded, but perhaps too late. None: it was never
- * uploaded, as far as the device knows.
+ * An entry is named by its `place`, the hash of its key, because a delete that was reaped has no
+ * key any more. For each version of an entry, `uploaded.isSettled` has one of three answers:
+ * - `true`: it was uploaded well before the link changed, so the group has it.
+ * - `false`: it was uploaded, but perhaps after the owner had last read the old mailbox.
+ * - `undefined`: it was never uploaded, as far as the device knows.
  */
 async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly StoredEdit[]> {
   const rows = await PublicPeer.internalsOf(peer).engineLink.call('mailboxRows', {})
@@ -168,11 +173,14 @@ async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly Store
 }
 
 /**
- * Returns the replica ids of all writers that are not this device. The device cannot list its own
- * ids, because a storage gets a new replica id when it is restored. But every other device has
- * written a *card*, its entry in the group's list of people. And an edit that an owner has accepted
- * has the same writer id as its *receipt*, the item by which the group remembers that it was
- * accepted.
+ * Returns the replica ids of all writers that are not this device. The caller takes every other
+ * write for this device's own. It has to work by elimination, because a storage gets a new replica
+ * id when it is restored, and the device has no list of its earlier ids.
+ *
+ * The other writers are found in two lists. Each device writes a *card*, which names its person, so
+ * the writers of other devices' cards are collected. An edit that an owner has accepted has the
+ * same writer id as its *receipt*, the item that records the acceptance. So the writers of all
+ * receipts are collected too.
  */
 function otherWritersIn(entries: Iterable<ReplicaEntry>, ownDevice: string): Set<string> {
   const writers = new Set<string>()

@@ -94,7 +94,8 @@ async function draftInFormatTwo(
   { people: planned, relays, invitations }: Plan,
   environment: Environment
 ): Promise<Draft> {
-  // A former id belongs to a lost device, so no link is sealed for it.
+  // A person who loses a device replaces her keys, and so gets a new id. The lost device still has
+  // the key of her former id, so no link is sealed for that id.
   const formerIds = new Set(planned.flatMap(person => person.formerIds ?? []))
   const people = planned.filter(({ id }) => !formerIds.has(id))
   const keptKey = keepsOwnersKey(rosterOf(group), people) ? ownersKeyOf(group) : undefined

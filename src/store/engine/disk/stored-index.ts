@@ -28,8 +28,8 @@ export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey
 }))
 
 /**
- * Loads `derivedRowsOf` lazily. It is part of a member's code, which a storage without copies does
- * not need.
+ * Lazily loads `derivedRowsOf`, which computes the index rows of one replica row. It is part of a
+ * member's code, which a storage without copies does not need.
  */
 export type LoadDerivedRows = () => Promise<typeof derivedRowsOf>
 

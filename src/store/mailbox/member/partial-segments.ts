@@ -43,8 +43,8 @@ export class PartialSegments {
     const start = await this.#storedPrefix(name)
     const isWhole = start.length >= segmentBytesOf(name)
     const rest = isWhole ? new Uint8Array() : await this.#download(name, start.length)
-    // `#download` may have stored rows too. If there are none even now, `rest` is the whole
-    // segment.
+    // If the segment has no stored rows, not even from this download, then `start` was empty, and
+    // `rest` is the whole segment.
     if (rest === undefined || this.#offsets?.has(name) !== true) return rest
     const segment = concatBytes(start, rest)
     if (isIntact(name, segment)) return segment
@@ -54,7 +54,7 @@ export class PartialSegments {
     return start.length === 0 ? segment : this.fetch(name)
   }
 
-  /** Deletes the bytes of all other segments. */
+  /** Deletes the stored bytes of every segment that is not in `names`. */
   async keepOnly(names: readonly string[]): Promise<void> {
     this.#offsets ??= await this.#scan()
     for (const name of this.#offsets.keys()) if (!names.includes(name)) await this.discard(name)

@@ -7,16 +7,21 @@
  * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. Copies are
  * evicted at the byte limit and when the storage is full, in the order of `cache-index.ts`.
  *
- * A list can have *span marks*, each of which says that one span of the list is here as it was at
- * one moment, and a cursor of its feed. When any item of the list is lost, the span marks and the
- * cursor are deleted. Otherwise an offline user would see a list with a hole as `isWhole`, and the
- * feed would never send the lost item again.
+ * For a list, the cache must also know whether items are missing. Two things tell that:
+ * - A *span mark* says that one *span*, an interval of the list's keys, is complete: the cache has
+ *   every item that the span had at some moment.
+ * - The list's *cursor* says up to where the cache has the changes of the list's feed.
  *
- * A *span* is an interval of a list's keys. A span mark is stored like a cached copy, as an empty
- * record under a special key, so it is indexed and evicted like one. A cursor is stored with a
- * *cursor mark*, a span mark whose span is empty (see `#restoreCursor`). Span marks and cursors
- * together are a list's *claims*, because they claim that no item is missing. A *name* is a key as
- * a string.
+ * Together they are the list's *claims*. When the cache loses any item of a list, as by eviction,
+ * it deletes the list's claims. Otherwise Ada, offline, would be told that a list with a hole is
+ * whole. And once she is online, the feed would go on from her cursor, and never send the lost item
+ * again.
+ *
+ * A span mark is stored as an empty record under a special key, so it is indexed and evicted like a
+ * cached copy. A cursor has a row of its own, and also a *cursor mark*: a span mark with an empty
+ * span. If the mark is missing at a start, the cursor may be stale (see `#restoreCursor`).
+ *
+ * A *name* is a key as a string, for use in maps.
  */
 import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -80,12 +85,13 @@ export class CachedCopies {
   /** Is called when a list has lost an item, for whatever reason. */
   onLoss: (() => void) | undefined
   /**
-   * Is called when a list that was kept whole loses an item for lack of space. For a watched list
-   * that was not whole, it is called at the first such loss.
+   * Is called when a list that was cached whole loses an item for lack of space. It is also called
+   * for a watched list that was not whole, but only at that list's first such loss.
    */
   onListDropped: ((list: Uint8Array) => void) | undefined
   /**
-   * Holds the rows that {@link load} has scanned for a while, so that lists need not reread them.
+   * The rows that {@link load} has scanned. They stay in memory for a few seconds, so that the
+   * lists which an app shows at its start are not read from the disk a second time.
    */
   readonly firstScan = new FirstScan(list => this.#index.needs.watchedLists.has(list))
   readonly #storage: Storage
@@ -94,15 +100,16 @@ export class CachedCopies {
   readonly #limit: number | Promise<number>
   #bytesMax: number
   /**
-   * The cursors of lists, by name. Each counts only together with a span mark (`#restoreCursor`).
+   * The feed cursor of each list that has one, by the list's name.
    */
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #index = new CacheIndex(this.#cursors)
   readonly #writes: CacheWrites
   /**
-   * For each row, the latest operation among other writers' batches that are under way. Such a
-   * batch is retried if the disk is full. This map tells whether a later batch has changed one of
-   * its rows meanwhile (`#writeEvicting`).
+   * The rest of the peer writes to the storage through {@link freeingSpace}, which retries a batch
+   * if the disk is full. For each row in such a batch that is under way, this map has the latest
+   * operation. It tells whether a later batch has changed the row before the retry
+   * (`#writeEvicting`).
    */
   readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
@@ -116,7 +123,7 @@ export class CachedCopies {
    * count, and later checks whether its list's latest loss has a higher one.
    */
   #lossCount = 0
-  /** For each list, the count of losses after its latest one. */
+  /** For each list, the value that `#lossCount` got when that list last lost an item. */
   readonly #lastLosses = new Map<string, { readonly list: Uint8Array; readonly losses: number }>()
   /**
    * The count of losses when `#lastLosses` was last cleared. It stands in for each list that is not
@@ -126,7 +133,10 @@ export class CachedCopies {
   /** The watched lists for which {@link onListDropped} has been called. */
   readonly #droppedWhileWatched = new Set<string>()
 
-  /** A `bytesMax` of 0 keeps nothing. That limit evicts nothing until {@link load} has ended. */
+  /**
+   * `bytesMax` limits the cache's size, and with 0 nothing is cached. No copy is evicted to meet
+   * the limit until {@link load} has found out which lists are needed offline.
+   */
   constructor(storage: Storage, clock: Clock, bytesMax: number | Promise<number>) {
     this.#storage = storage
     this.#clock = clock
@@ -250,9 +260,10 @@ export class CachedCopies {
 
   /**
    * Call before caching a value that somebody else has written. Say that a device has all messages
-   * of a chat up to 99, and then reads number 199 alone. Others may have been added in between, so
-   * the span marks around a new item are cut short. That is not needed within the `current` spans,
-   * where a live feed brings every new item.
+   * of a chat up to 99, and then reads number 199 alone. The list has evidently changed, so the
+   * span that contains the new item can no longer count as complete. It is shortened to end just
+   * before that item. That is not needed within the `current` spans, where a live feed brings every
+   * new item.
    */
   recordArrival(key: Uint8Array, current: readonly Span[]): void {
     const name = toMapKey(key)
@@ -373,8 +384,9 @@ export class CachedCopies {
   }
 
   /**
-   * Keeps a copy that the replica drops, unless the cache is full or the owners have since answered
-   * that the key is absent. A tombstone only updates a key that is already kept.
+   * Call when this peer's replica drops its record of a key, so that the key can still be read
+   * offline. The record is cached, unless the cache is full, or the owners have since answered that
+   * the key is absent. A tombstone is cached only if the key has a cached copy already.
    */
   async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#index.get(toMapKey(key))
@@ -558,9 +570,11 @@ export class CachedCopies {
   }
 
   /**
-   * Takes over a cursor from the disk. The user may have gone back to a release that knows no
-   * cursors. If that release evicted items, it deleted the span marks but left the cursor, from
-   * which the feed would never send them. So a cursor without its mark stays only for a whole list.
+   * Takes over a cursor from the disk, if it can be trusted. Release 0.1.0, which knows span marks
+   * but no cursors, may have opened this storage in between. When it evicts an item, it deletes all
+   * marks of the list, including the cursor mark, but leaves the cursor. A feed that resumed there
+   * would never send the evicted item. So a cursor whose mark is missing is kept only if the list
+   * is marked as whole.
    */
   #restoreCursor(list: Uint8Array, cursor: Uint8Array): void {
     this.#cursors.set(toMapKey(list), cursor)
@@ -623,9 +637,9 @@ export class CachedCopies {
   }
 
   /**
-   * Evicts one copy. A list with a cursor goes as a whole, because it would have to be fetched
-   * again from its start. Evicting a cached delete or absence leaves its list complete, because the
-   * list loses no value.
+   * Evicts one copy. If its list has a cursor, all items of that list are evicted with it. Losing
+   * one item deletes the cursor, and the feed must then send the whole list again anyway. Evicting
+   * a cached delete or absence leaves its list complete, because the list loses no value.
    */
   #evictOne({ name, content }: IndexedCopy): void {
     const key = fromMapKey(name)

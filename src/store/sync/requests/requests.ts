@@ -3,9 +3,13 @@
  * the leading tab, or in a process without tabs. It admits them, serialises those of one key, and
  * counts them until they end. Their input has been checked.
  *
- * A write may hold its key's lock while it waits for the owners. A later write that must reach the
- * disk at once then *hurries* it: the earlier write stops waiting, and uses the local view
- * (`edit-basis.ts`). A call is *repeated* when its tab sends it again to a new leading tab.
+ * A write may hold its key's lock while it reads the current value from the owners. Say that Ada
+ * edits the key again meanwhile. Her second edit is on the screen, but it cannot reach the disk
+ * without the lock, so a reload would lose it. It therefore *hurries* the first edit, which stops
+ * waiting for the owners, and uses the local view instead (`edit-basis.ts`).
+ *
+ * If the leading tab closes, the other tabs send their open calls again to the new leader. Such a
+ * call is *repeated*, and the old leader may have executed it already.
  *
  * This file only wraps each call. `reads.ts`, `ranges.ts`, `write.ts`, `update.ts` and `batch.ts`
  * do the work. `#sync` is told of each write, so that `peer.sync()` can say `'saving'`. A *draft*
@@ -181,7 +185,9 @@ export class Requests {
         return { existed, durable: durable || !existed, context }
       }
       // A forced delete removes whatever it reads, so it is a read-modify-write and needs the lock.
-      // The other two cases are as in `put`.
+      // A repeated call takes the lock to check whether it was executed before. A delete that goes
+      // through the outbox takes it even if nobody holds it. Unlike a put, a delete reads the key
+      // first, and a later write must not enter the outbox ahead of it meanwhile.
       const needsLock =
         request.force || request.call?.isRepeated === true || this.#outbox.takes(key, request)
       return needsLock
@@ -206,12 +212,14 @@ export class Requests {
       }
       return runOnce({ ...lock, release })
     }
-    // This decides whether the update hurries the edit that holds the lock. Hurrying has a price,
-    // since that edit then goes on without the owners' answer. It is worth that only if the user
-    // sees the update on her screen, and the disk does not have it yet. So two values of
-    // `waitPolicy`, which says when an edit waits for the owners' value, just queue for the lock.
-    // With `'always'`, the user sees nothing of the update yet. With `'drafted'`, a draft of it is
-    // on the disk.
+    // Takes the key's lock, and decides whether to hurry the earlier edit that holds it. A hurried
+    // edit goes on without the owners' answer, and may build on a stale value. That risk is taken
+    // only to save an update that is on the user's screen and not yet on the disk. The update's
+    // `waitPolicy` tells which case this is:
+    // - `'always'`: the user sees nothing of the update yet, so it just queues for the lock.
+    // - `'drafted'`: the edit that her tab shows (`call.shown`) is stored as a draft. A reload
+    //   cannot lose it then, so the update queues too, and without a timeout.
+    // - With any other policy, `#withLock` hurries the earlier edit.
     const withLock = (): Promise<PutResult> => {
       if (call.waitPolicy === 'always') return this.#locks.run(key, waitOf(request), update)
       if (call.waitPolicy !== 'drafted') return this.#withLock(key, request, update)
@@ -225,9 +233,11 @@ export class Requests {
   }
 
   /**
-   * True if the commit of the key's earlier edit must wait until this edit has entered the outbox.
-   * Say that a user makes two edits in one task, and closes the page, which may not live to see a
-   * second commit. So an edit that a tab has shown shares the commit of the edit before it.
+   * True if this edit must go to the disk in the same commit as the edit that holds the key's lock.
+   * Say that one click of Ada's makes two edits of a key, and she closes the page at once. The page
+   * may live long enough for one commit, but not for two. So if her tab has put the second edit on
+   * the screen already (`shown`), the commit of the first waits for the second to enter the outbox.
+   * A `'drafted'` edit is saved by its draft instead.
    */
   #sharesCommit(key: Uint8Array, { shown, waitPolicy }: UpdateCall): boolean {
     return shown?.requestId !== undefined && waitPolicy !== 'drafted' && this.#locks.isLocked(key)
@@ -264,10 +274,11 @@ export class Requests {
   }
 
   /**
-   * Call when a caller's page is about to end. The pending edits of the key wait no longer for the
-   * owners. Usually this peer reads the key, and then asks the calling tab for the new value. The
-   * page may not live to be asked, so the tab passes `made`, the write that its `calls` have
-   * computed from the local view. That write is stored at once.
+   * Call when a caller's page is about to end. The pending edits of the key stop waiting for the
+   * owners. An update usually reads the key here, and then asks the calling tab for the new value,
+   * but that tab may be gone by then. So the tab may compute the result from the local view itself,
+   * and pass it as `made`, which is stored at once. `calls` are the tab's pending calls that this
+   * one write stands for.
    */
   hurry(key: Uint8Array, made?: PlannedWrite, calls: readonly TabCall[] = []): Promise<void> {
     if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false), calls)
@@ -304,7 +315,8 @@ export class Requests {
 
   /**
    * Admits and counts a call that reads and then writes, and tells the sync state of it.
-   * `wouldWait` is true if the call would queue for its key's lock.
+   * `wouldWait` is true for an update that would queue for its key's lock (see `#admit`). A delete
+   * always passes false.
    */
   async #runAdmittedEdit<Result>(
     key: Uint8Array,
@@ -329,8 +341,9 @@ export class Requests {
   }
 
   /**
-   * Takes the lock for a write that needs no answer of the owners to compute its value. On a device
-   * that write belongs on the disk at once, so it hurries the edits before it (`edit-basis.ts`).
+   * Runs `action` under the key's lock. A write that goes through the outbox should be on the disk
+   * soon. So if such a write finds the lock held, the edits ahead of it may wait for the owners
+   * only `unsavedMs` longer, and are then hurried.
    */
   #withLock<Result>(
     key: Uint8Array,
