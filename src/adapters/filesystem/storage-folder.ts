@@ -8,9 +8,9 @@
  *
  * LevelDB's file lock keeps other processes out, but a second open within this process would break
  * it. That open fails and closes its descriptor of the lock file, and POSIX then releases the whole
- * process's lock. So each opener first *claims* the folder in this file, and a second one is turned
- * away before LevelDB is touched. Worker threads do not see each other's claims: one storage
- * belongs to one thread.
+ * process's lock. So each opener first *claims* the folder in a set in memory (`claimed`), and a
+ * second opener is turned away before LevelDB is touched. Worker threads do not see each other's
+ * claims: one storage belongs to one thread.
  */
 import { readFile, readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -142,8 +142,9 @@ function fileError(folder: string): StoreError {
 }
 
 /**
- * Returns true for an empty folder, and false if another opener has claimed it meanwhile. Throws if
- * it has other contents. Hidden files, and what file systems leave behind, do not count.
+ * Returns true for an empty folder, and false if another process has written `FORMAT` meanwhile.
+ * Throws if the folder has other contents. Hidden files, and what file systems leave behind, do not
+ * count.
  */
 async function isUnclaimed(path: string): Promise<boolean> {
   const names = await readdir(path)

@@ -301,8 +301,8 @@ class IndexedDbStorage implements Storage {
       return this.#withReconnect('read', database => database.chunk(wanted))
     }
     // A scan reads its rows in *chunks*, and the rows of a chunk share one buffer. A reader that
-    // transferred the buffer of one row, as to a worker, would take the other rows with it. So
-    // readers get copies, except that of a leased storage, which is always the peer's own engine.
+    // transferred the buffer of one row, as to a worker, would take the other rows with it. So each
+    // row is copied. A leased storage skips the copy, because only the peer's own engine reads it.
     const isLeased = this.#lockHolder !== undefined
     yield* scanChunks(range, next, (key, row) =>
       this.#verifiedValue(key, isLeased ? row : row.slice())

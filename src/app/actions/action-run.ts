@@ -226,6 +226,7 @@ export class ActionRun implements Attempt {
     if (retryState.applied !== undefined) return this.#releaseClaims(retryState.applied)
     if (decision.refusal !== undefined) return { ...decision, changed: [] }
     if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
+    // `isDone` says that the action was applied and answered before, and its plan was dropped.
     if (decision.isDone === true) return { changed: [] }
     // If the servers have a continuous backup, the decision must be in it before any effect. Say
     // that `decide` picks invoice number 17, and `apply` mails it to Ada. If the servers were then

@@ -10,12 +10,18 @@ import type { Live } from '../../store/support/live.ts'
 import type { ActionDefinitions } from './definition.ts'
 
 /**
- * Why an action was refused. `'rule'`: `decide` has refused it. `'input'`: its input does not fit
- * the schema. `'unknown'`: no back end has an action of that name. `'failed'`: `decide` kept
- * throwing, or crashing back ends. `'conflict'`: it stayed undecided while another action waited
- * for its claim, or it tries an action again that was carried out after a restore. `'old'`: a page of
- * 0.3.0 sent it over 60 days ago, and its answer may have expired. `'abandoned'`: an operator gave it
- * up, or a restore has taken its answer. It may be partly done.
+ * Why an action was refused.
+ *
+ * - `'rule'`: `decide` has refused it.
+ * - `'input'`: its input does not fit the schema.
+ * - `'unknown'`: no back end has an action of that name.
+ * - `'failed'`: `decide` kept throwing, or kept crashing back ends.
+ * - `'conflict'`: it stayed undecided while another action waited for its claim. Or a restore from
+ *   a backup has brought back a refused action that the user had tried again. Only one of the two
+ *   tries may then run, and the other gets this code.
+ * - `'old'`: a page of 0.3.0 sent it over 60 days ago, and its answer may have expired.
+ * - `'abandoned'`: it kept failing and was given up, or the servers lost its answer when they were
+ *   restored from a backup. It may be partly done.
  */
 export type RefusalCode = 'rule' | 'input' | 'unknown' | 'failed' | 'conflict' | 'old' | 'abandoned'
 
@@ -43,14 +49,18 @@ export type SentAction<Definitions extends ActionDefinitions = ActionDefinitions
 export type RefusedAction<Definitions extends ActionDefinitions = ActionDefinitions> =
   SentAction<Definitions> &
     NonNullable<ActionAnswer['refusal']> & {
-      /** True if a restore has taken its answer. What it had stored is gone, and its mails are not. */
+      /**
+       * True if the servers lost the action's answer when they were restored from a backup. What
+       * the action had stored is gone, but effects elsewhere, such as a sent mail, remain.
+       */
       readonly isLost?: boolean
     }
 
 /**
- * A refused action. `retry` sends its input again, as a new action that takes its place. With the
- * code `'stuck'` it is not refused, but keeps failing: the back ends go on trying it, so `retry` adds
- * nothing, and `discard` fails, because only an operator can end it.
+ * An action that is refused or stuck. For a refused action, `retry` sends its input again, as a new
+ * action that takes its place. An action with the code `'stuck'` is not refused, but keeps failing.
+ * The back ends go on trying it, so `retry` does nothing. `discard` fails, because only an operator
+ * can end a stuck action.
  */
 export interface ActionProblem<
   Definitions extends ActionDefinitions = ActionDefinitions
@@ -60,7 +70,10 @@ export interface ActionProblem<
   readonly action: SentAction<Definitions> & {
     readonly code: RefusalCode | 'stuck'
     readonly reason: string
-    /** True if a restore has taken its answer. What it had stored is gone, and its mails are not. */
+    /**
+     * True if the servers lost the action's answer when they were restored from a backup. What the
+     * action had stored is gone, but effects elsewhere, such as a sent mail, remain.
+     */
     readonly isLost?: boolean
   }
 }
@@ -91,9 +104,10 @@ export interface ActionsState<Definitions extends ActionDefinitions = ActionDefi
    */
   readonly stuck?: SentAction<Definitions> | undefined
   /**
-   * `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_USAGE` while an action waits for
-   * files that this page has not opened, `ERR_NOT_FOUND` while an action
-   * waits for a back end that knows its name, or why the peer has stopped.
+   * Why the actions do not go on: `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN`
+   * while the ticket lacks the `actionGrants`, `ERR_USAGE` while an action waits for files that
+   * this page has not opened, and `ERR_NOT_FOUND` while an action waits for a back end that knows
+   * its name. If the peer has stopped, the error says why.
    */
   readonly error: StoreError | undefined
 }
@@ -223,8 +237,9 @@ export interface ActionsOperator {
   retry(id: string, user?: string): Promise<void>
   /**
    * Gives a stuck action up. Unless an attempt that is under way succeeds, a back end answers it as
-   * `'abandoned'`, and goes on with the device's later actions. Its steps and its claims stay. To
-   * free such a claim, let an action of your staff call `release` with the abandoned action's id.
+   * `'abandoned'`, and goes on with the device's later actions. The steps that the action has done
+   * are not undone, and it keeps its claims, such as a booked seat. To free such a claim, let an
+   * action of your staff call `release` with the abandoned action's id.
    *
    * @example for (const { id } of await operator.stuck()) await operator.abandon(id)
    */

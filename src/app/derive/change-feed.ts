@@ -68,6 +68,7 @@ export class ChangeFeed<Value> {
     this.#reading.abort()
   }
 
+  /** Ends the feed. It counts as current from then on, so that nobody waits for it to catch up. */
   close(): void {
     this.#isClosed = true
     this.#reading.abort()

@@ -88,7 +88,8 @@ export function startServices(
   const files = filesHandler({
     ...options.files,
     ...shared,
-    // A role that may delete an entry may delete its photo.
+    // By default only its uploader may delete a file. With a model or teams (`declared`), whoever
+    // may write an entry may also delete it, so all writers may delete its photo too.
     mayDelete: options.files?.mayDelete ?? (declared && 'writers'),
     path: paths.files,
     storage: options.files?.storage ?? withBackup(folderStorage(uploads), backup?.uploads),

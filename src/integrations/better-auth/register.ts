@@ -14,8 +14,10 @@
  *
  * - A state that a majority has accepted is marked as *agreed*, so that a later read needs one
  *   `get`, and no round.
- * - The key of a removed row is deleted, so that its bytes do not stay. The last ballot must
- *   outlast that, and is kept in the request id of the delete.
+ * - The key of a removed row is deleted, so that its bytes do not stay. A tombstone has no value,
+ *   so the last ballot is kept in the request id of the delete. It is still needed. Say that a
+ *   server crashes while it extends Ada's login, and she signs out at another. When the first
+ *   server is back, its write lies beside the tombstone, and must lose by its lower ballot.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -105,8 +107,8 @@ export class Register {
   readonly #isRemoval: boolean
 
   /**
-   * With `isRemoval`, each write is marked, so that a full server lets it use the last of its
-   * reserved space.
+   * `isRemoval` says that the changes remove an account or a login. Each write then gets a
+   * mark, for which a server with a full storage gives up all of its reserved space.
    */
   constructor(store: Store, key: Key, isRemoval = false) {
     this.#store = store
@@ -277,13 +279,15 @@ const rowIn = (value: Value): Stored | undefined => (typeof value === 'object' ?
  * Finds the earlier proposal of a call that has taken effect, although its round seemed lost.
  * `proposals` are the call's earlier rounds, and `value` and `lineage` are what the key has now.
  *
- * Usually `appliedProposalOf` answers that from the lineage. But a deleted key has no lineage, so
- * if there is no row, it depends on what the call has proposed:
+ * Usually `appliedProposalOf` answers that from the lineage, and throws `ERR_CONFLICT` if the
+ * lineage does not reach back far enough. A deleted key has no lineage, so it would always throw.
+ * If the key has no row, that is avoided where possible:
  *
- * - A removal or an update has lost, unless the lineage names it. Only the remover deletes a key,
- *   so if this call had removed the row, the key would not be deleted yet.
- * - An insert cannot tell. Its row may have been stored, and then removed by somebody else. So it
- *   is left to `appliedProposalOf`, as if there were a row.
+ * - A removal or an update counts as not applied, unless the lineage names it. Say that Ada's
+ *   server retries a removal, and finds the key deleted. Only the call that has removed a row
+ *   deletes its key, and hers has not got that far. So another server has removed the row.
+ * - After an insert, a removed row may have been this call's own: stored, and then removed by
+ *   somebody else. So that case is left to `appliedProposalOf`, as if there were a row.
  */
 function earlierSuccessOf(
   proposals: readonly Proposal[],

@@ -115,7 +115,8 @@ export class StoredAlbum {
     const parts = (await bucket.list(partsPrefix(id))).map(({ name }) => name)
     const loaded = await this.#loaded()
     const found = new Set(data)
-    // A file without a stamp has no bytes in this album, so it can lack no chunk.
+    // A file without a stamp is *borrowed*: another album stores its bytes, so it can lack no chunk
+    // here.
     const files = filtered(
       loaded.record.files,
       ({ stamp }, name) =>

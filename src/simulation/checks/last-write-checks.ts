@@ -58,9 +58,9 @@ export class LastWriteChecks {
     this.#asked.add(request)
     if (status !== 'ok' || dot === undefined || coordinator === undefined || !isFirstAttempt) return
     const { ringPeer, startedAtMs } = this.#cluster.peer(coordinator)
-    // The write counts only if this coordinator has made its dot, and owns the key. A second
-    // coordinator may merely repeat the write of a first, and then answers with the first one's
-    // dot.
+    // The write counts only if this coordinator owns the key, and has minted the write's dot, which
+    // then has its `mintingId`. A second coordinator may merely repeat the write of a first, and
+    // then answers with the first one's dot.
     if (
       ringPeer?.member?.operations.mintingId !== replicaOf(dot.actor) ||
       !this.#cluster.owners(key, coordinator).includes(coordinator)

@@ -4,12 +4,13 @@
  * between handling a page and saving its cursor, and may then stay away for longer than tombstones
  * are kept. Whatever happens, it must end with what the owners hold.
  *
- * One back end follows the *busy list*, which the simulated clients write, if the run has one. The
- * others follow a *quiet list*, which this class writes itself. That list is there for one hard
- * case. A cursor names a state of the list by its Merkle hash. Say that a reader gets a new item,
- * and crashes before it saves the cursor. The item is then deleted, and its tombstone is reaped, so
- * the list has the hash of the saved cursor again. The reader must still learn that the item is
- * gone. Only a list with few writes returns to an earlier hash.
+ * There are two back ends. One follows the *busy list*, which the simulated clients write. The
+ * other follows a *quiet list*, which this class writes itself. In a run without a busy list, both
+ * follow the quiet one. That list is there for one hard case. A cursor names a state of the list by
+ * its Merkle hash. Say that a reader gets a new item, and crashes before it saves the cursor. The
+ * item is then deleted, and its tombstone is reaped, so the list has the hash of the saved cursor
+ * again. The reader must still learn that the item is gone. Only a list with few writes returns to
+ * an earlier hash.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'

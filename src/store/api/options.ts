@@ -90,10 +90,10 @@ export interface PeerOptions {
    */
   readonly storage: string | Storage
   /**
-   * In a browser, with a named storage: all tabs of the origin share one peer, or `'each'` has a
-   * peer and a database of its own. A shared peer uses the `join` addresses and `ticket` functions
-   * of all tabs, and the other options of the leading tab. In the other tabs, `status()`,
-   * `members()`, `ring()` and `metrics()` may be a second old.
+   * For a browser with a named storage. With `'shared'`, all tabs of the origin share one peer.
+   * With `'each'`, every tab has a peer and a database of its own. A shared peer uses the `join`
+   * addresses and `ticket` functions of all tabs, and the other options of the leading tab. In the
+   * other tabs, `status()`, `members()`, `ring()` and `metrics()` may be a second old.
    *
    * With `'each'`, the offline writes of a closed tab are still sent after you change to
    * `'shared'`. If one is refused, `refused()` lists it in the tab that reuses the database.
@@ -198,10 +198,10 @@ export interface PeerOptions {
   readonly evictAfterMs?: number | undefined
   /**
    * Milliseconds for which a new peer must stay connected before it owns partitions, so that short
-   * visits move no data. It reads and writes meanwhile. With `replicas: 'all'` it owns at once. So
-   * it does where no server stores data, unless this is above 60,000 and an owner is online. A
-   * settling peer is in no other peer's `members()`. Use 0 where a few devices must go on together
-   * without their server.
+   * visits move no data. Meanwhile it reads and writes, but is in no other peer's `members()`. With
+   * `replicas: 'all'` a peer never waits. Where no server stores data, it waits only if this option
+   * is above 60,000 and an owner is online. Use 0 where a few devices must go on together without
+   * their server.
    * @default 60,000 in a browser, 0 under Node.js
    */
   readonly settleMs?: number | undefined

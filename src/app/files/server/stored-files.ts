@@ -88,9 +88,9 @@ export class StoredFiles {
   }
 
   /**
-   * The state of a file, for a device that is not its uploader. The storage's `has` also makes sure
-   * that the file is durable, which matters to an uploader, who may then drop the only other copy.
-   * This device drops nothing because of the answer, so the cheaper check of the size is enough.
+   * The state of a file, for a device that is not its uploader. This only asks for the file's size,
+   * where it can. The storage's `has` costs more, because it also makes sure that the file is
+   * durable. Only an uploader needs that, because it may then drop the only other copy.
    */
   async stateOf(path: string): Promise<FileState> {
     const { storage } = this

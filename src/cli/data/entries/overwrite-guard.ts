@@ -29,8 +29,8 @@ const kindDescriptions = {
 export type AppKind = keyof typeof kindDescriptions
 
 /**
- * The timeout of the guard's reads. It is short, because a put with a context works even while the
- * key's owners are away.
+ * The timeout of the guard's reads. A put with a context works even while the key's owners are
+ * away. The reads may then time out, and should not hold that put up for long.
  */
 const readTimeoutMs = 2000
 const sampledItemsMax = 8

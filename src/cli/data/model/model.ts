@@ -62,7 +62,8 @@ export class Model {
   /** `undefined` for a list that the model does not declare. A scope has the type of its collection. */
   optionsOf(list: string): CollectionOptions<unknown> | undefined {
     const parts = partsOfList(list)
-    // No collection makes a name like `a:b\c`.
+    // In a scope's name, a collection escapes only `:` and `\`. So no collection makes a list like
+    // `a:b\c`, which changes when it is parsed and joined again.
     if (listOfParts(parts) !== list) return undefined
     const [name, scope] = parts
     const declared = this.#declarations.find(each => each.name === name)

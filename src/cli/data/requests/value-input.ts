@@ -1,6 +1,6 @@
 /**
- * The value of a `put`, byte for byte: from --value, a file, or standard input. Read up to the
- * limit, never further than needed.
+ * Reads the value of a `put`, byte for byte: from --value, a file, or standard input. No more than
+ * `valueBytesMax` is kept in memory, and a larger value is refused.
  */
 import { open } from 'node:fs/promises'
 import { resolve } from 'node:path'

@@ -6,8 +6,10 @@
  * a write that has yet to be made, and so delete it in advance. So a client is trusted only about
  * its own dots. Any other dot is kept only if the owner's copy *confirms* it, by knowing it too.
  *
- * An honest client may have read a write that this copy still lacks. The new sibling then names
- * that write's request id, which hides the write when it arrives
+ * An honest client can name an unconfirmed dot too. Say that Ada reads Ben's write at one owner,
+ * and overwrites it at another, which has not received his write yet. That owner drops Ben's dot
+ * from her context. But a write also lists the request ids of the writes that it supersedes, and
+ * Ada's keeps that list. When Ben's write arrives, its id is found there, and so it is hidden
  * (`dynamo/core/versions/record.ts`).
  */
 import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
@@ -54,15 +56,19 @@ const watermarksMax = 3
  * Returns the part of a client's context that `copy`, the owner's record of the key, confirms.
  *
  * The unconfirmed rest may name writes that the owners lost when they were restored from a backup.
- * Say that Ada has read Ben's write, the restore loses it, and she overwrites the key. If Ben's
- * device sends the lost write again, her write should still supersede it. So the rest is noted in
- * *watermarks*, each an actor with the highest counter that the client has seen
- * (`dynamo/core/versions/lost-dots.ts`). Ben's write may also have come back before Ada's arrives.
- * It then has a new dot, while her context has its old one. Such writes (`resent`) are added to
- * those that she supersedes.
+ * Say that Ada has read Ben's write, the restore loses it, and she overwrites the key. Ben's device
+ * sends the lost write again, which gets a new dot, and remembers its old one. Ada's context has
+ * only the old dot, but her write should still supersede his, whichever arrives first:
  *
- * Actors of the replica `self` get no watermark. A restored replica has a new id, so no dot under
- * its present id can have been lost.
+ * - If Ben's arrives first, it is in `copy` already (`resent`). It is added to the `writes` that
+ *   Ada supersedes.
+ * - If Ada's arrives first, it stores *watermarks*, each an actor with the highest counter that she
+ *   has seen of it. Ben's old dot lies below one of them, which shows that his write is outdated. A
+ *   watermark is stored as a fake request id in `writes` (`dynamo/core/versions/lost-dots.ts`).
+ *
+ * `self` is this owner's replica id, and its actors get no watermark. A replica takes a new id when
+ * it is restored. So all dots under its present id were minted after the last restore, and none of
+ * them can have been lost by it.
  */
 export function confirmedSeen(
   client: PeerId,
@@ -102,6 +108,8 @@ export function confirmedRecord(
     // value of a write by sending the same dot again.
     if (covers(copy.context, sibling.dot))
       return copy.siblings.filter(held => compareDots(held.dot, sibling.dot) === 0)
+    // The client's times are not trusted either. `clusterMs` tells when a tombstone is old enough
+    // to be reaped, and is reset to 0, which stands for an unknown time.
     const superseded = confirmedWrites(sibling.superseded, context, copy.context)
     return [
       { ...sibling, superseded, clusterMs: 0, wallTime: Math.min(sibling.wallTime, wallTimeMax) }
@@ -134,15 +142,18 @@ function confirmedContext(
     if (counter > 0 || withLoose.has(actor))
       vector.set(actor, { counter, stamp: Math.min(entry.stamp, stampMax) })
   }
+  // The last argument is a stamp for the loose dots. Their actors have capped stamps already.
   return withDots({ vector, loose: [] }, loose, 0)
 }
 
 /**
- * `writes` are those that a client's write claims to supersede, each a request id with a dot. This
- * replaces each dot that no `known` context confirms by a placeholder. Otherwise a forged dot could
- * get into a context after all: a retry, or a record that travels in parts, builds a context from
- * such dots. The request id stays, because readers may hold that write, and only its id tells them
- * that it is superseded.
+ * `writes` are those that a client's write claims to supersede, each a request id with a dot. If no
+ * `known` context confirms such a dot, it is replaced by the placeholder `unconfirmedDot`.
+ *
+ * Cleaning the context alone is not enough, because a context is later built from these dots: for a
+ * retry, and for a record that travels in parts. A forged dot would get into a context that way.
+ * The request id stays, because readers may hold that write, and only its id tells them that it is
+ * superseded.
  */
 function confirmedWrites(
   writes: readonly SupersededWrite[],

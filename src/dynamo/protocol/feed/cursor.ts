@@ -48,8 +48,8 @@ export function advanced(cursor: Cursor, state: ListState): Cursor {
 }
 
 /**
- * Encodes a cursor. Its checksum covers the list's name, so that the cursor of another list counts
- * as damaged.
+ * Encodes a cursor. `prefix` is the start that all keys of the list share, and so names the list.
+ * The checksum covers it, so that the cursor of another list counts as damaged.
  */
 export function encodeCursor(prefix: Uint8Array, cursor: Cursor): Uint8Array {
   if (cursor.length === 0) return new Uint8Array(0)

@@ -43,8 +43,9 @@ export class SharedTrie {
   }
 
   /**
-   * Returns the prefixes of the next level, with their hashes. Levels are 4 bits apart, and aligned
-   * so that the partitions are one level. The deepest level has no children.
+   * Returns the prefixes of the next level, with their hashes. Levels are 4 bits apart, but the
+   * first step may be shorter, so that one level falls exactly on the partitions. With 10 partition
+   * bits, the depths are 0, 2, 6, 10, 14 and so on. The deepest level has no children.
    */
   children({ depth, prefix }: Prefix): readonly SummedPrefix[] {
     const { partitionBits } = this.#trie

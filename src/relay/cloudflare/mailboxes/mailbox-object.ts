@@ -27,7 +27,10 @@ import { StoredMailbox } from './stored-mailbox.ts'
 
 type Snapshot = Caller & { readonly id: string }
 
-/** An object counts only the sockets of its own mailbox, so one limit serves for all of them. */
+/**
+ * A relay has separate limits for sockets and for long polls, so that one kind cannot crowd out the
+ * other. An object counts only the sockets of its own mailbox, so all count as one kind here.
+ */
 const socketRouteOf = ({ id }: Snapshot): SocketRoute => ({ id, isLongPoll: false })
 
 export class MailboxObject extends SocketObject<Snapshot> {
@@ -38,10 +41,11 @@ export class MailboxObject extends SocketObject<Snapshot> {
   constructor(state: ObjectState, bindings: Bindings, context: RelayContext) {
     super(state, context, heartbeat)
     const { clock, quota, admit, report } = context
-    // Cloudflare answers pings by itself, and a member takes a pong as proof that she knows the
-    // newest segment. If Ada appends, and Ben gets a pong before he is told of that, he believes
-    // that he is current. So the object answers pings itself, from the start of an append until
-    // each socket has been told.
+    // A member takes a pong as proof that she knows the newest segment. Normally Cloudflare's
+    // runtime sends the pong, without asking this object. If Ada appends, that pong could reach Ben
+    // before the news of her segment, and he would believe that he is current. So from the start of
+    // an append until each socket has been told of it, `answerPingsDuring` turns the automatic
+    // pongs off, and the pings go to the sockets' handlers.
     const whileTelling = (told: Promise<void>): void => void this.answerPingsDuring(told)
     const storage: SegmentStorage = {
       has: () => this.#stored.has(),

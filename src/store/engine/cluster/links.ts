@@ -2,7 +2,7 @@
  * Computes the `links` of `peer.status()`. A `Link` is here the network path to one member, and not
  * an invite link. Its `way` says how the member is reached: `direct`, `relayed`, `on-demand` (there
  * is no connection, but messages can get there when needed), or `none`. Its *obstacle* says why a
- * dial has failed.
+ * dial has failed, or why a connection is not direct, as when WebRTC needs a TURN server.
  *
  * `join` has the addresses that the app has given for entering the cluster. They may differ from
  * the addresses that a server announces as its own, for example if it is behind a proxy.

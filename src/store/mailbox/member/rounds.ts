@@ -58,9 +58,10 @@ export class Rounds {
   async download(): Promise<void> {
     const { known, local, client, signal, run } = this.#exchange
     await known.open()
-    // A segment that is uploaded just as the link is replaced may never reach the group. An open
-    // gate shows that the link has not been replaced. So `settle` marks the segments that this peer
-    // has known for a while as having surely reached the group.
+    // A segment that is uploaded just as the link is replaced may never reach the group, so a
+    // removed member is warned that her last edits may be lost. `settle` limits that warning: it
+    // notes that the newest known segment is safe, if it is old enough. That is true only if the
+    // link has not been replaced yet, which an open gate shows.
     if (run.options.gate?.isOpen.snapshot() === true) known.settle()
     const names = await client.list(known.checkpoint.names)
     while (!local.isReady && !signal().aborted) await pause(run.clock, readyPollMs)
@@ -142,9 +143,11 @@ export class Rounds {
     if (summary === undefined || summary.isErased) return
     const { firstSync, clocks, self } = run.ringPeer
     run.driver.step(() => {
-      // The mailbox counts as the group's data only if another member wrote it, who had that data.
-      // If two newcomers meet at an empty mailbox, they find only each other's edits. They mark it
-      // as *unconfirmed* (`wholeness.ts`), so that neither takes it for the whole group.
+      // A peer that has not synced yet takes the mailbox for the group's data only if another
+      // member wrote it, who had that data. If two newcomers meet at an empty mailbox, they find
+      // only each other's edits. They mark it as *unconfirmed* (`wholeness.ts`), so that neither
+      // takes it for the whole group. A peer whose first sync is past `'none'` reports every
+      // download.
       const isOfGroup = summary.writer !== self && !isUnconfirmed(summary.source)
       if (isOfGroup || firstSync.state !== 'none') firstSync.receivedAll(summary.source)
       // A device deletes an expired value only once a second clock agrees that its time has come.

@@ -9,12 +9,13 @@
  * that means nothing to the key's owners (`provisional.ts`). So the entry for "tea" drops that dot
  * from its context, and lists the request id of "milk" in `follows`.
  *
- * An *echo* is a write's real dot that a change feed has shown before the acknowledgement came. The
- * acknowledgement is the entry's `receipt`.
+ * An entry learns its real dot from the acknowledgement, which it keeps as its `receipt`. A change
+ * feed may show the write with that dot even earlier, which is called an *echo*.
  *
- * An export of the device's data must give each unsent write a dot, and makes up a *backup dot* for
- * it (`backup-dots.ts`). The key's owners must learn of that dot. Otherwise a later import would
- * show the exported value as a sibling of the values that have replaced it.
+ * An entry may also have a *backup dot* (`backup-dots.ts`). If Ada exports her data while "milk" is
+ * unsent, the export needs a dot for it, and makes one up. That dot is added to the entry's
+ * context, so that it reaches the key's owners with the write. Otherwise a later import would take
+ * the exported "milk" for a concurrent write, and show it beside "tea".
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -69,11 +70,12 @@ export class EntryMaker {
     // The writer may also have seen an earlier entry under its real dot. Having that dot in the
     // context is usually enough. In two cases the new entry must still be linked to the earlier
     // one:
-    // 1. A feed has shown Ada's "milk" before its acknowledgement, and she changes it to "tea". The
-    //    entry of "milk" knows its dot only as an echo, which is usually in memory alone. After a
-    //    reload, nothing would tell that "tea" covers that entry, and she would see both values.
-    // 2. The earlier entry was sent before it got a backup dot, so the owners have missed that dot.
-    //    The new entry inherits the dot, and brings it to them.
+    // - A feed has shown Ada's "milk" before its acknowledgement, and she changes it to "tea". The
+    //   entry of "milk" knows its dot only as an echo, which is usually in memory alone. After a
+    //   reload, nothing would tell that "tea" covers that entry, and she would see both values.
+    // - Ada exports her data after "milk" was sent, but before its acknowledgement. "Milk" has left
+    //   without its backup dot, so the owners do not know that dot. "Tea" inherits the context of
+    //   "milk", and brings the dot to them.
     const seenByRealDot = others.filter(
       other =>
         other.isEchoedIn(context) ||
@@ -90,9 +92,10 @@ export class EntryMaker {
         (isSeenWithoutDot(other) || seenByRealDot.includes(other))
     )
     for (const other of seenEntries) entry.inherit(other)
-    // `follows` gets the seen entries that still have no dot, latest first, and then the older
-    // request ids that the writer or those entries have listed. If the list is longer than
-    // `supersededWritesMax`, only the older ids are cut off.
+    // `follows` lists the writes that the new entry supersedes by request id. First come the seen
+    // entries that have no real dot yet, latest first. They are never cut off. Then come, as far as
+    // `supersededWritesMax` allows, the ids that the writer's context names without a dot, and the
+    // ids that the seen entries follow in their turn.
     const undotted = seenEntries
       .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
       .reverse()

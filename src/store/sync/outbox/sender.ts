@@ -15,6 +15,12 @@
  * 4. If the attempt is *done*, the key's next entry is queued. Otherwise the key backs off. See
  *    {@link AttemptResult}.
  *
+ * Ranks keep the order in which the app has awaited its writes. If Ada adds the lines of an invoice
+ * offline, and then marks it as complete, that last write has a higher rank, and must not arrive
+ * first. A rank is *due* when no entry of a lower rank holds it back (`#order.firstRank`). Waiting
+ * for that costs a round trip for each rank. So the *pipeline* sends entries early, up to
+ * `#pipeline.lastRank`, all to one coordinator, which keeps their order.
+ *
  * An entry is `waiting` until a peer acknowledges it, `held` while only devices have it, and then
  * `delivered` (`entry-state.ts`). It is *accepted* once its caller was told that it is saved. The
  * *view* is what the device shows: its cached copies, with the outbox's entries on top.
@@ -259,7 +265,11 @@ export class Sender {
     queue.push(name)
   }
 
-  /** Enqueues the keys whose rank is due. */
+  /**
+   * Enqueues the keys that have waited for lower ranks, and may go on. A key that the pipeline has
+   * turned down needs its rank to be due. Any other key only needs to be within the pipeline's
+   * reach.
+   */
   #enqueueDue(): void {
     this.#enqueueUpTo(this.#notPipelined, this.#order.firstRank)
     this.#enqueueUpTo(this.#awaitingRank, this.#pipeline.lastRank)
@@ -293,10 +303,10 @@ export class Sender {
     // The entry's rank is not due, but the pipeline may take it. `#beginAttempt` finds that out.
     if (rank > this.#order.firstRank) return false
     if (!entries.awaitsPuts(entry)) return false
-    // The entry is a delete of a batch, which must wait for the batch's puts. Its rank is due
-    // although they are not acknowledged. That happens when the puts have failed for so long that
-    // they no longer hold higher ranks back (`send-order.ts`). This key is then taken out of the
-    // order too, or it would block all later writes in their place.
+    // The entry is a delete that must wait for the puts of its batch. Normally its higher rank sees
+    // to that. But puts that keep failing stop holding higher ranks back (`send-order.ts`), so its
+    // rank is due although they are not acknowledged. The delete still waits. Its key is taken out
+    // of the order too, or the delete would now block all later writes, as the puts did.
     for (const each of entries.of(name)) this.#order.delete(each)
     this.#backOff(name)
     return true
@@ -333,7 +343,9 @@ export class Sender {
   }
 
   /**
-   * Begins an attempt. An entry whose rank is not due yet goes through the pipeline, or waits on.
+   * Begins an attempt. An entry that is to be sent is first offered to the pipeline, unless it
+   * lacks its grant or must wait for the puts of its batch. If the pipeline does not take it, the
+   * entry is sent by itself if its rank is due, and otherwise waits in `#notPipelined`.
    */
   #beginAttempt(entry: OutboxEntry): void {
     const isWaiting = entry.stage === 'waiting'
@@ -401,7 +413,7 @@ export class Sender {
       if (entry.stage === 'waiting' && !this.#isStopped)
         this.#outbox.failed.postponed(entry, undefined)
     }
-    // This does nothing if `#send` has ended the flight already, with the owners' answer.
+    // Ends the flight as unacknowledged, unless `#send` has ended it with the owners' answer.
     if (flight !== undefined) this.#pipeline.ended(flight, false)
     this.#inFlight.delete(name)
     const isDone = result === 'done'
@@ -456,8 +468,10 @@ export class Sender {
     // The earlier writes of the pipeline must have left this peer before this one does.
     if (predecessors.length > 0) await Promise.all(predecessors.map(({ left }) => left.promise))
     const outcome = await this.#put(entry, state, wasSent, flight)
-    // If the answer has only a placeholder (a *provisional* dot), the owners know the write only as
-    // superseded. The entry then leaves the outbox, which needs a read first.
+    // An earlier attempt may have stored this write, and another write may have superseded it
+    // since. The owners then remember only its request id, and answer with a placeholder for its
+    // dot (a *provisional* dot). The entry is about to leave the outbox, so the key is read first.
+    // Otherwise the view would fall back to the value from before this write.
     const isSuperseded = outcome.dot !== undefined && isProvisional(outcome.dot)
     const hasReadFailed = isSuperseded && (await this.#readBeforeLeaving(entry)) === undefined
     if (this.#isStopped) return 'done'
@@ -580,8 +594,9 @@ export class Sender {
   }
 
   /**
-   * Says whether this device is barred from coordinating the write itself: `'ever'` bars it at
-   * once, `'once-forwarded'` as soon as another peer may have the put, and `undefined` not at all.
+   * Says whether this device may coordinate the write itself. With `'ever'` it must not. With
+   * `'once-forwarded'` it may only as long as no other peer can have got the put. With `undefined`
+   * it always may.
    *
    * Suppose that a server has stored an attempt, and its answer was lost. A server would recognise
    * the retry. This device would mint a second dot, and the user could see the write come back

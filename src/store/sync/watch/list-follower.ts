@@ -5,8 +5,9 @@
  * still lack.
  *
  * - A *window* is the result of one live query (`range-window.ts`).
- * - A *span* is an interval of keys. It is *followed* once all its items are here and the feed
- *   brings their changes. A *name* is a key as a string.
+ * - A *span* is an interval of keys. It is *complete* if the device has read all its items, perhaps
+ *   long ago. It is *followed* if the present feed also brings their changes.
+ * - A *name* is a key as a string.
  * - A *reset* is a full listing: the feed sends the whole list again, in key order.
  * - A page is *unproven* if it is from this browser's own replica, which may have missed writes.
  *
@@ -325,8 +326,8 @@ export class ListFollower implements ListSource {
     // A page names its `last` item only if the reset has more pages.
     const endsReset = isInReset && page.last === undefined
     const isFromOwnReplica = page.owner === peer.run.protocol.peerId
-    // A page from the own replica was read and packed in this task, so a large one is applied in
-    // the next.
+    // A page from this peer's own replica was read and encoded in this same task of the event loop.
+    // A large one is applied in the next task, so that the two together do not block the thread.
     if (isFromOwnReplica && page.items.length > smallPageMax) await pause(peer.run.clock, 0)
     const areInReplica = isFromOwnReplica
       ? page.items.map(() => true)
@@ -336,6 +337,8 @@ export class ListFollower implements ListSource {
       this.#applyItems(session, page, areInReplica, endsReset),
       session.ended.signal
     )
+    // A reset lists no deleted items. So the mismatches that it has passed are read from a quorum,
+    // which brings their tombstones.
     if (isInReset && session === this.#session)
       await mismatches.readFromQuorum(this.#lastNameOf(page))
     // The cache stores a cursor only when it has written all buffered items. If pages kept arriving
@@ -379,8 +382,9 @@ export class ListFollower implements ListSource {
   /** Updates the followed spans after a page. `isWhole` says that the whole list is here now. */
   #followSpans(page: FeedPage, isWhole: boolean): void {
     if (isWhole) this.watched.follow(this.#wholeList)
-    // The feed has just caught up. While it was behind, a read of a new item may have cut short the
-    // spans that count as complete. They are complete again now.
+    // The feed has just caught up. While it was behind, a read of a new item may have cut a
+    // complete span short (see `#spansKeptComplete`). No item of a followed span is missing now,
+    // and following it again marks it as complete again.
     else if (page.isCurrent && !this.isLive)
       for (const span of this.watched.followed) this.watched.follow(span)
     this.#followInterrupted(page)
@@ -430,6 +434,7 @@ export class ListFollower implements ListSource {
       const isInReplica = areInReplica[index] === true
       this.#activeFill?.fromFeed.add(name)
       view.recordArrival(key, record, isInReplica, stillComplete)
+      // `true` says that the record is from the feed, and not from a read beside it.
       const confirmed = watched.items.applyAnswer(key, record, true)
       if (confirmed.siblings.length > 0 || view.cache.has(key))
         view.keep(key, confirmed, isInReplica && hasAll(record, confirmed))
@@ -445,14 +450,17 @@ export class ListFollower implements ListSource {
   }
 
   /**
-   * A span is *complete* if the cache has all its items. When a new item arrives, the cache usually
-   * stops trusting the span around it, because other new items may have been missed. This returns
-   * the spans that a proven page leaves complete, since the feed has skipped no earlier change in
-   * them.
+   * Returns the spans that stay complete although this page, if it is proven, brings new items.
+   *
+   * Say that Ada's device has all messages of a chat up to 99, and then gets number 199 alone. It
+   * may have missed those in between, so the cache normally cuts a complete span short before a new
+   * item. That is not needed where the feed brings every change in order, because it would have
+   * brought messages 100 to 198 first.
    */
   #spansKeptComplete(session: FeedSession, page: FeedPage, endsReset: boolean): readonly Span[] {
     if (!this.followsWholeList) return this.watched.followed
-    // A reset of several pages brings new items in the order of their keys, and not of their age.
+    // A reset goes by key, so a page may bring a new item while older changes are still to come in
+    // later pages. The list stays complete only outside a reset, or if one page is the whole reset.
     const isInOrderOfAge = session.awaitingReset === undefined || (page.reset && endsReset)
     return isInOrderOfAge ? [this.#wholeList] : []
   }
@@ -544,7 +552,9 @@ export class ListFollower implements ListSource {
 
   /**
    * Reads one missing span, and follows it from then on. The feed's owner must be among those who
-   * reply, or a change between the read and the feed could be missed.
+   * reply. Say that Ben's write has reached only that owner, and its feed has brought the write
+   * while the span was not followed, so it was passed over. A read of the other owners would lack
+   * the write, and the feed would not bring it again.
    */
   async #fillOnce(
     session: FeedSession,
