@@ -26,8 +26,9 @@ export interface EntryRows {
   readonly error: StoreError | undefined
   /**
    * The time at which an expiry will change the rows or the error, or else `Infinity`. That happens
-   * if the entry's concurrent values expire at different times. If they all expire together, no
-   * such time is needed: each row carries the expiry, and queries skip it from then on.
+   * if the entry's concurrent values expire at different times, or if it has an error. If a
+   * readable entry's values all expire together, no such time is needed: each row carries the
+   * expiry, and queries skip the row from then on.
    */
   readonly changesAt: number
 }

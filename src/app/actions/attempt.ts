@@ -43,7 +43,8 @@ export interface RetryState {
   readonly unknown: { sinceMs: number | undefined }
   /**
    * A back end stores a marker while it calls `decide`, so leftover markers suggest that the action
-   * crashes back ends (`crash-markers.ts`). This is the time since which there are too many.
+   * crashes back ends (`crash-markers.ts`). This is when this back end first found too many of
+   * them. Their calls may only be slow, so the action is refused only after a further timeout.
    */
   unendedSinceMs?: number | undefined
   /** The attempt of another back end that this one waits for, and since when. */

@@ -58,11 +58,14 @@ const codecEndingIn = (mark: object): Codec<List> => ({
 
 export const pageCodec: Codec<List> = codecEndingIn(pageMark)
 /**
- * The codec for a write that only removes actions. It adds a marker that makes a full server accept
- * the write. A server is *full* when its disk is nearly used up, and then refuses writes that make
- * a record grow, as even a removal of actions can. Say that an admin wants to free space by an
- * action that removes something from a team. If the server refused the earlier write of her inbox,
- * that action would wait behind it.
+ * The codec for a write that only removes actions. It adds the marker `less`, which lets a server
+ * with a nearly full disk store the write in its reserved space (`app/policy/write-priority.ts`).
+ * Such a server refuses ordinary writes that make a record grow, and even a write that only removes
+ * actions can do that.
+ *
+ * Say that Ada's device removes an answered action from her inbox. She then sends an action that
+ * deletes a team, to free space. If the server refused the first write, her new action would wait
+ * behind that write.
  */
 export const removalCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
 
@@ -77,8 +80,9 @@ export function stubsOf(list: List): Uint8Array {
  * refusal that Ada dismisses offline would come back.
  */
 export function mergedInbox(lists: readonly List[]): List {
-  // These are the lists that the device has written. A stub's field `stub` says who wrote the list
-  // that it is in.
+  // These are the lists that the device has written. A back end writes nothing but stubs, and
+  // `decoded` gives those `stub: 'back end'`, so the first element tells. The device's own list can
+  // have stubs too, but those have `stub: 'page'`.
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
   // After a restore, the device writes its `lost` actions as a further sibling, which has nothing
   // else. That list goes last. Of two elements with the same id, `inOrder` keeps the later one, so
@@ -127,9 +131,13 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
 }
 
 /**
- * Adjusts an action that was imported from a device's backup. The backup has the writes that the
- * action waits for, and an import merges those first. So the action may run, and must not wait for
- * a device that may be gone. But no backup has the files, so an action with `waitsFor` is blocked.
+ * Adjusts an action that was imported from a device's backup. An action can depend on two kinds of
+ * the device's earlier work:
+ *
+ * - Writes. The backup has those, and an import merges them first. So an action that depends only
+ *   on writes may run, and must not wait for a device that may be gone.
+ * - Other work, such as uploads, which `waitsFor` names. No backup has the files, so such an action
+ *   is blocked until the device writes its inbox again.
  */
 function afterRestore(action: StoredAction): StoredAction {
   return action.waitsFor === undefined ? unblocked(action) : { ...action, isBlocked: true }

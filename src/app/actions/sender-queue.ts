@@ -245,8 +245,10 @@ export class SenderQueue {
   }
 
   /**
-   * Begins the first requests for an action that has just arrived. They need not wait for the read
-   * which shows that the action has no answer.
+   * Creates the run of an action that has just arrived, while `#serve` is still reading whether
+   * that action has an answer. Creating a run only begins the prepare phase of Paxos, which calls
+   * no app code, so it need not wait for that read. The argument `true` is `isNew`, which says that
+   * no back end seems to have begun the action.
    */
   #startEarly(action: StoredAction | undefined): ActionRun | undefined {
     if (action === undefined || !this.#hasNewInbox) return undefined
@@ -260,11 +262,14 @@ export class SenderQueue {
   }
 
   /**
-   * Runs one batch in order. It runs only the actions that a read has just shown to be
-   * `unanswered`. A missing decision would not prove that an action is new: a decision expires 60
-   * days after the last attempt, while the answer stays until its device returns. Without that
-   * read, such an action would be decided a second time. `earlyRun` is the run of the first action,
-   * if its requests have begun already.
+   * Runs one batch in order. `earlyRun` is the run of the first action, if `#startEarly` has
+   * created it already.
+   *
+   * `unanswered` has the ids whose answers `#serve` has just looked up. Those that turned out to
+   * have an answer are no longer `waiting`. An action that has arrived since that read must wait
+   * for the next pass, because only the read proves that it has no answer. A missing decision would
+   * not prove that: a decision expires 60 days after the last attempt, while the answer stays until
+   * its device returns. Without the read, such an old action would be decided a second time.
    */
   async #runBatch(
     permit: Permit,

@@ -104,8 +104,8 @@ function messageOf(error: StoreError): string {
 
 /**
  * The value of `Retry-After`. A key's overloaded owners refuse requests for at least five seconds
- * (`load-shedding.ts`), so their refusal gets 5. It is told from any other `ERR_OVERLOADED` by the
- * detail `needed`, the number of owners that the request needed.
+ * (`load-shedding.ts`), so their refusal gets 5. Other errors have the code `ERR_OVERLOADED` too,
+ * but only that refusal has the detail `needed`, the number of owners that the request needed.
  */
 function retryAfterSeconds({ code, details }: StoreError): number {
   return code === 'ERR_OVERLOADED' && 'needed' in details ? 5 : 1

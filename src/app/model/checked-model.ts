@@ -76,7 +76,10 @@ export interface PageUser {
   can(team: string | undefined, collection: string, question: Question): boolean
 }
 
-/** The collections of a model on one peer. Their objects have a getter for each collection. */
+/**
+ * The collections of a model on one peer. `team`, `user`, `everyone` and `all` each give an object
+ * that has a getter for each of its collections.
+ */
 export interface OpenModel {
   readonly peer: Peer
   /** The page's user. A back end has none, and so no limits. */

@@ -77,7 +77,8 @@ export async function fetchUnlessRedirected(
   if (followed !== undefined) return followed
   const first = await fetch(url, { ...init, redirect: 'manual' })
   if (first.type !== 'opaqueredirect') return first
-  // The redirect may be harmless, on a link that comes and goes. So both are tried once more.
+  // The redirect may be harmless, and the first request may have failed only because the network
+  // comes and goes. So both requests are made once more.
   const again = await fetch(url, init).catch(() => undefined)
   if (again !== undefined) return again
   const last = await fetch(url, { ...init, redirect: 'manual' })

@@ -236,7 +236,8 @@ async function grantsOf(
     ...rows.map(({ id, value }) => [id, value.role] as const),
     ...teams.map(({ id, listedRole }) => [id, listedRole] as const)
   ]
-  // She keeps her current generation unless it has ended. Otherwise she begins a new one.
+  // She keeps her current generation if it is above `lastEnded`. Otherwise `endGeneration` moves
+  // her to a higher one, and returns that.
   const lastEnded = lastEndedGeneration(rules, user, roles, { currentGeneration, restoredMs })
   // Beginning a new generation needs a majority. Without one, the user still logs in, and only gets
   // no grants for creating (*founding*) teams.

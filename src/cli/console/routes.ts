@@ -132,7 +132,8 @@ function changesOf(dependencies: ConsoleDependencies): Routes<Changes> {
 async function jsonOf(request: IncomingMessage): Promise<unknown> {
   const parts: Uint8Array[] = []
   let bytes = 0
-  // The rest of a body that is too long is dropped, so that the page gets the answer.
+  // A body that is too long is still read to its end, and the excess is dropped. Leaving the loop
+  // early would destroy the request, and the page might not get the error.
   for await (const part of request as AsyncIterable<Uint8Array>) {
     bytes += part.length
     if (bytes <= bodyBytesMax) parts.push(part)

@@ -93,6 +93,8 @@ export async function followingCopy({
       ...peerOptions,
       ...invite,
       relays: relays ?? invite.relays,
+      // `StandaloneDevice` takes this field from the options of the link under which the storage
+      // was made, so the subfolder stays the same when the link changes.
       storage: join(folder, invite.cluster),
       // The owner learns of this copy by its entry in the list of people, which she reads from the
       // mailbox.

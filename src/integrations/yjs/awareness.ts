@@ -15,8 +15,8 @@ import type { DocDependencies } from './dependencies.ts'
 import { checkedState, isCount } from './visitor-state.ts'
 
 /**
- * What is used of the class `Awareness` of `y-protocols/awareness`. So that package is needed only
- * where there are cursors.
+ * The part of the class `Awareness` of `y-protocols/awareness` that this file uses. It is declared
+ * here, so that an app without cursors does not need that package.
  */
 export interface DocAwareness {
   readonly clientID: number

@@ -26,10 +26,10 @@ export function checkedState(received: object, doc: Doc): object {
   const isUserSafe = isAbsent(user) || isFields(user)
   const suitsAllEditors = isAbsent(cursor) || (hasBothEnds(cursor) && isUserSafe)
   if (suitsAllEditors) return state
-  // The cursor is no pair of positions. A whiteboard may rightly have the cursor `{ x, y }`, and
-  // only ProseMirror throws on that. So it is hidden only if the `Doc` has an XmlFragment, the type
-  // that ProseMirror edits. That editor may be made after the state has arrived, so a getter
-  // decides at each read.
+  // Either the cursor is no pair of positions, or `user` is present and is no object. A whiteboard
+  // may rightly have the cursor `{ x, y }`, and only ProseMirror throws on that. So the cursor is
+  // hidden only if the `Doc` has an XmlFragment, the type that ProseMirror edits. That editor may
+  // be made after the state has arrived, so a getter decides at each read.
   const hasProseMirror = (): boolean =>
     [...doc.share.values()].some(type => type instanceof XmlFragment)
   return Object.defineProperty(state, 'cursor', { get: () => (hasProseMirror() ? null : cursor) })

@@ -64,7 +64,7 @@ export interface JoinRefusal {
 }
 
 export interface PeerStatus {
-  /** In a cluster with an authority, once this peer has one. */
+  /** This peer's ticket. Only a cluster with an authority has tickets. */
   readonly ticket?: TicketInfo | undefined
   /** This peer's id, which follows from its key pair. */
   readonly peerId: string
@@ -148,9 +148,9 @@ export interface PeerStatus {
   /** True while this peer owns nothing yet; see `settleMs`. */
   readonly settling: boolean
   /**
-   * Set if the storage was empty at the start: `emptied` under the running peer, or else `new`. A
-   * browser that was emptied while it was closed looks new. The other owners have refilled it once
-   * `state` is `up`.
+   * Set if the storage was empty at the start. It is `emptied` if the storage was emptied while the
+   * peer ran, and otherwise `new`. So a browser that was emptied while it was closed looks new. The
+   * other owners have refilled the storage once `state` is `up`.
    */
   readonly startedEmpty: 'new' | 'emptied' | undefined
 }

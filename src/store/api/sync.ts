@@ -7,12 +7,18 @@ import type { Live } from '../support/live.ts'
 import type { KeyPart, KeyInput } from './keys.ts'
 
 /**
- * Where this device's writes are. `'saving'`: a call is under way. `'saved here'`: stored, and on
- * the way to a server if the cluster has one. `'waiting for the network'`: stored, and no server
- * can be reached. `'on the server'`: a durable peer has them all. `'refused'`: a write is listed by
- * `refused()`. Or no write has begun since one was lost with the storage, or since a call was
- * rejected in the last five seconds. Or the peer has ended by other means than `stop()` or
- * `leave()`, as after `forget`.
+ * Where this device's writes are.
+ *
+ * - `'saving'`: a call is under way.
+ * - `'saved here'`: they are stored, and on the way to a server if the cluster has one.
+ * - `'waiting for the network'`: they are stored, and no server can be reached.
+ * - `'on the server'`: a durable peer has them all.
+ * - `'refused'`: something has failed.
+ *
+ * The state is `'refused'` in four cases. While `refused()` lists a write, it stays so. After a
+ * write call has rejected, it lasts five seconds, or until the next write begins. After a write was
+ * lost with the device's storage, it lasts until the next write begins. It is also the final state
+ * of a peer that has ended by other means than `stop()` or `leave()`, as after `forget`.
  */
 export type SyncState =
   | 'saving'

@@ -79,7 +79,8 @@ export class LevelRepair {
     const scratchFolder = await mkdtemp(join(folder, SCRATCH_PREFIX))
     try {
       const unlock = await holdLockFile(join(folder, rowsFolder, LOCK), join(scratchFolder, 'lock'))
-      // Check again under the lock: another process's writes may have looked like damage.
+      // The files are checked again under the lock, because another process's writes may have
+      // looked like damage. `true` is `isThorough`, which also reads every table.
       return new LevelRepair(
         folder,
         scratchFolder,
@@ -127,9 +128,10 @@ export class LevelRepair {
       await engine.commit([], count.bytes, [])
       await engine.writeRepairMarker()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)
-      // If rows are missing, the newest version of the total may be lost with them, and the
-      // recovered total may be an older one. That must be assumed if it does not exceed the count.
-      // Such a total cannot tell how much is missing, so it is not reported.
+      // If rows are missing, the newest version of the total may be lost with them, and an older
+      // version recovered in its place. The true total would exceed the counted bytes after a loss,
+      // so a total that does not is taken for an older one. It cannot tell how much is missing, so
+      // it is not reported.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes
       return { ...count, bytesBefore: isOlder ? undefined : total, isWhole }
     } finally {

@@ -26,9 +26,9 @@ export class ClusterTime {
   readonly graceMs: number
   /**
    * How long this peer may hear from nobody (a *silence*) before it counts as cut off, and its
-   * cluster time stands still. Until then it counts on, so on its return it seems that much less
-   * behind than it was absent. With a 24th of the grace period, that error cannot hide a long
-   * absence.
+   * cluster time stands still. Say that this is an hour, and that Ada is cut off for ten hours. Her
+   * time runs on for the first hour, so on her return she seems only nine hours behind Ben. The
+   * limit is a 24th of the grace period, so that this error is too small to hide a long absence.
    */
   readonly #silenceMsMax: number
   #timeMs: number
@@ -50,7 +50,7 @@ export class ClusterTime {
     this.#silenceMsMax = Math.max(Math.floor(graceMs / 24), silenceMsMin)
   }
 
-  /** The time of the last contact. */
+  /** The cluster time at the last contact. */
   get latestMs(): number {
     return Math.floor(this.#timeMs)
   }

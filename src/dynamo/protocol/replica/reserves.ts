@@ -79,6 +79,8 @@ export class Reserves extends Machine<ReservesDependencies> {
     // The client's earlier excess write is still a sibling, so it gets no second one.
     if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier))
       return false
+    // A read might not return all siblings: they are so many that a replica may refuse some of
+    // them, or they have more bytes than a read may return.
     if (
       mayHaveRefused(record.siblings.length, this.dependencies.heldSiblingsMax) ||
       valueBytes(record) > readBytesMax

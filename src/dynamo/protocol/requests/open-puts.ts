@@ -61,10 +61,11 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
   }
 
   /**
-   * Coordinates a put of a caller at `from`. A retry gets the answer of the first attempt. But a
-   * retry may need more acknowledgements than that attempt has collected, or another number than it
-   * still waits for. It then gets a `PutCoordinator` of its own, which finds the write's existing
-   * dot, and collects acknowledgements for it.
+   * Coordinates a put of a caller at `from`. A retry gets the answer of the first attempt, unless
+   * their quorums do not match: the first attempt has ended with fewer acknowledgements than the
+   * retry needs, or is still under way with a different quorum. The retry then gets a
+   * `PutCoordinator` of its own, which finds the write's existing dot, and collects
+   * acknowledgements for it.
    */
   start(
     from: PeerId,

@@ -132,7 +132,8 @@ export abstract class QuorumRequest<
   }
 
   /**
-   * With nobody left to ask: schedules the next check, and returns true if a reply may still come.
+   * A subclass calls this when it has no further peer to ask. It schedules the next review, and
+   * returns true if a reply may still come.
    */
   protected keepsWaiting(): boolean {
     const isEarly = this.nowMs < this.waitUntilMs

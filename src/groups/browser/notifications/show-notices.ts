@@ -100,9 +100,10 @@ async function readEntries(): Promise<readonly Entry[]> {
 }
 
 /**
- * True if the group is still at the link of the entry's key. After his removal Ben still has the
- * old key, and must not write to Ada's screen with it. The group's own record decides, so that key
- * stops counting in the same transaction that moves the group.
+ * True if the entry's notice key belongs to the group's present link. Say that Ada removes Ben,
+ * which moves the group to a new link. Ben still has the old key, and must not write to her screen
+ * with it. This asks the group's own record, and not the entry, so the old key stops counting in
+ * the same transaction that moves the group.
  */
 async function hasLink({ database, group, reader }: Entry): Promise<boolean> {
   const record = await withStore(database, 'groups', 'readonly', store =>

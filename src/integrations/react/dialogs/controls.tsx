@@ -22,7 +22,8 @@ export function Dialog({ title, onClose, children }: DialogProps): ReactNode {
     shown?.showModal()
     // An empty text field gets the focus, so that the user can type at once.
     shown?.querySelector<HTMLElement>('input:placeholder-shown')?.focus()
-    // Closing gives the focus back to the button that has opened the dialog. Removing it would not.
+    // `close()` gives the focus back to the button that has opened the dialog. Merely removing the
+    // dialog from the page would not.
     return () => shown?.close()
   }, [])
   // In development, React's StrictMode closes each dialog once, and opens it again before the

@@ -50,7 +50,10 @@ export interface DriverDependencies {
   /** Answers a caller. */
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
-  /** Marks a batch that may use the space which a full storage keeps in reserve. */
+  /**
+   * Every batch passes through this, which marks it if it may use the space that a full storage
+   * keeps in reserve.
+   */
   readonly withReserve: (batch: readonly StorageOperation[]) => readonly StorageOperation[]
   /**
    * The replica is about to drop a copy. This gives the device's cache the chance to keep it, and

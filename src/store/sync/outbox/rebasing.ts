@@ -147,9 +147,12 @@ export class Rebasing {
     const removals = buildsOnLost(entry, record) ? unseenRemovals(change, theirs) : new Map()
     const wasStored = entry.formerDot !== undefined
     const mustKeepOwnDots = wasStored || this.#containsUnsent(entry, rebase, theirs)
-    // The first try keeps the fields that the write has only restated, and the second leaves them
-    // out. There is no second try if the owners once had this write, or if it contains an edit that
-    // the user may still retry (`#containsUnsent`).
+    // A `put` gives new dots also to the elements that it has only restated. The first try keeps
+    // those dots, and the second leaves them out. The second try is unsafe in two cases:
+    // - The owners once had this write, so another device may have the new dots. That device's
+    //   value would remove an element's old dot, the rebased value would remove its new dot, and
+    //   the element would be gone.
+    // - The write contains an edit that the user may still retry (`#containsUnsent`).
     for (const keepsRestated of mustKeepOwnDots ? [true] : [true, false]) {
       const store = rebasedStore({ ...rebase, keepsRestated }, theirs)
       if (store === undefined) break
@@ -168,10 +171,13 @@ export class Rebasing {
 
   /**
    * True if the value contains an earlier edit of this device that the user can still retry. The
-   * rebase must then keep that edit. Say that Ben ticks a box and then edits the entry again. Both
-   * writes are refused, and he retries the second one first. If its rebased value lacked the tick,
-   * it would still have seen the tick's dot, which in a CRDT removes the tick. The tick's own retry
-   * would then succeed without any effect.
+   * rebase must then keep that edit.
+   *
+   * A store lists all dots that it has seen, and a merge takes a dot that is seen but absent for a
+   * removal. Say that Ben ticks a box and then edits the entry again. Both writes are refused, and
+   * he retries the second one first. Its rebased value has seen the tick's dot. If it lacked the
+   * tick itself, it would remove the tick, and the tick's own retry would succeed without any
+   * effect.
    */
   #containsUnsent(
     { name, number }: OutboxEntry,
@@ -228,6 +234,7 @@ export class Rebasing {
     // The entry's own change keeps those paths, but no longer removes any dot there.
     const withoutTheirDots = [...removals.keys()].map(path => [path, []] as const)
     entry.change = { ...change, leaves: new Map([...change.leaves, ...withoutTheirDots]) }
+    // `true` is `isAccepted`: no call waits for this write, so a failure cannot reject one.
     const state = new Waiting(true)
     state.rebases = entry.state.stage === 'waiting' ? entry.state.rebases + 1 : 0
     this.#steps.entries.move(rest, state)
@@ -252,10 +259,13 @@ function mayPassUnchanged(
 }
 
 /**
- * False if the owners lack the item that the write has edited. They may have no item under that id,
- * which is fine only if the write creates it, or a deleted one. Or they have an earlier item: Ada
- * has deleted a job, created a new one under the same id and edited it, and a restore has lost her
- * delete. A rebase would put her edit onto the deleted job, and bring that job back.
+ * False if the owners lack the item that the write has edited. That is so in three cases:
+ *
+ * - They have no record under that id, and the write does not create the item.
+ * - They have a tombstone there.
+ * - They have an earlier item with the same id. Say that Ada has deleted a job, created a new one
+ *   under the same id and edited it, and a restore has lost her delete. A rebase would put her edit
+ *   onto the deleted job, and bring that job back.
  */
 function isSameItem(
   { change, seen }: OutboxEntry,

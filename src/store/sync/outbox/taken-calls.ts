@@ -153,8 +153,9 @@ export class DeduplicationTable {
   }
 
   /**
-   * Records a call that takes many commits, before the first. Resolves when its record is stored,
-   * or that fails.
+   * Records a call that takes many commits, such as a `clear`, before its first commit. Such a call
+   * must not run twice, even if it was interrupted: a repeated `clear` would delete the items that
+   * others have added meanwhile. Resolves when the record is stored, or storing it has failed.
    */
   async begin(call: TabCall): Promise<void> {
     this.succeeded(call)
