@@ -78,7 +78,8 @@ export async function findRows<Value>(
   { span, and, isReverse, limit }: CheckedQuery,
   oneRowFor: 'each key' | 'each entry'
 ): Promise<Found> {
-  // An empty read loads the stored index. That can mark entries as stale, so it comes first.
+  // `reading` loads the stored index before it runs its callback, and is called here only for that.
+  // Loading can mark entries as stale, so it must come before `refreshOverlay` reads those.
   await running.reading(async () => undefined)
   await refreshOverlay(running)
   return running.reading(async (stored, maybeYield) => {

@@ -27,8 +27,9 @@ export interface RelayOptions {
   /** True while there is a direct connection to the peer. */
   isConnected(peer: PeerId): boolean
   /**
-   * True while a connection to the peer has no address that others could dial. libp2p would make
-   * that address part of the reservation, and fail, so such a relay is not asked for now.
+   * True while there is a WebRTC connection to the peer, whose remote address others may be unable
+   * to dial. libp2p would make that address part of the reservation, and fail. So the peer is not
+   * asked to relay while that connection lasts.
    */
   isNameless(peer: PeerId): boolean
 }

@@ -1,6 +1,11 @@
 /**
- * The public types of `dynamesh/derive`, which maintains materialized views: lists whose rows are
- * computed from other lists.
+ * The public types of `dynamesh/derive`, which maintains materialized views: lists whose entries
+ * are computed from other lists. An entry that is read is a *source*, and an entry that is computed
+ * from it is a *row*. A *scope* is a list that `collection.in(name)` gives, and the options call it
+ * a group.
+ *
+ * There are two ways in. `derive` takes `DeriveOptions`. An app's server takes the option
+ * `derived`, with a `DerivedList` for each collection that it fills.
  */
 import type { Collection } from '../../store/api/collections.ts'
 
@@ -14,7 +19,7 @@ export interface DerivedRow<Value> {
   readonly value: Value
 }
 
-/** The calls that `derive` makes of a collection of either kind. */
+/** The calls that `derive` needs of the collections `from` and `into`. */
 export interface Lists<Value> extends Pick<
   Collection<Value>,
   'list' | 'changes' | 'get' | 'update'
@@ -38,10 +43,12 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
    */
   readonly intoGroups?: ScopeNames | undefined
   /**
-   * Gives the rows of one source, at most one for each scope. It also gets the entry of
-   * `fromGroups` that names the source's scope, and must depend on its arguments alone. A row has
-   * the id of its source, and with `fromGroups` the id `GROUP:ID`, where the scope is escaped by
-   * `encodeURIComponent`.
+   * Gives the rows of one source, at most one for each scope of `into`. It must depend on its
+   * arguments alone. If `fromGroups` is a collection, such as one of all teams, `group` is that
+   * collection's entry for the source's scope, such as the source's team.
+   *
+   * A row has the id of its source. With `fromGroups` it has the id `GROUP:ID`, where `GROUP` is
+   * the name of the source's scope, escaped by `encodeURIComponent`.
    */
   readonly rows: (
     source: Source,
@@ -62,9 +69,12 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
-/** One list of the option `derived`, which has it under the name of the collection that it fills. */
+/**
+ * Says how one collection is derived. In the option `derived`, its key is the name of the
+ * collection that gets the rows.
+ */
 export interface DerivedList<From extends string = string, Source = unknown, Value = unknown> {
-  /** The collection of the sources. It is one of the teams, or public. */
+  /** The collection of the sources. It must be a team collection or a public one. */
   readonly from: From
   /**
    * Gives the rows of one source, and also gets its `{ id, team, members }`, where each member is a
@@ -111,16 +121,20 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
 /** A running derivation. It ends with its peer. */
 export interface Derivation {
   /**
-   * Resolves when the derived lists agree with the sources as far as this peer has heard of them,
-   * and all its feeds are current. It waits for no row that cannot be written. Rejects with `ERR_CLOSED` if the derivation ends first.
+   * Resolves when this peer has caught up with the lists that it follows, and the derived lists
+   * agree with the sources as it has them. It does not wait for a row that cannot be written.
+   * Rejects with `ERR_CLOSED` if the derivation ends first.
    *
    * @example await derivation.settled()
    */
   settled(): Promise<void>
   /**
-   * Returns how many lists it follows, how many of them are not current or are being scanned, and
-   * how many changes wait. Since the start, it counts writes and errors, and up to 10,000 each of the
-   * sources, the rows and the left-out rows that it has met.
+   * Returns how many lists the derivation follows, how many of them are not current or are being
+   * scanned, and how many changes wait. It also has the numbers of writes and errors since the
+   * start.
+   *
+   * Three more numbers count what it has met since the start: the sources, the rows, and the rows
+   * that were left out. Each of those counts keeps track of at most 10,000 keys.
    *
    * @example console.log(derivation.metrics()['derive.differing'])
    */

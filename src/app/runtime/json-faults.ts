@@ -144,7 +144,10 @@ function roundTrips(digits: string): boolean {
   )
 }
 
-/** The canonical form of a number's magnitude: `1.50`, `-15e-1` and `0.15e1` are all `15e1`. */
+/**
+ * A canonical form of a number's magnitude, only for comparing. It has the significant digits, and
+ * the exponent for a point in front of them. So `1.50`, `-15e-1` and `0.15e1` all give `15e1`.
+ */
 function decimalOf(digits: string): string {
   const [, whole = '', fraction = '', exponent = '0'] =
     /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(digits) ?? []

@@ -19,8 +19,9 @@ export interface PageOptions {
   /** The servers, as for `createPeer`. @default `'/mesh'` */
   readonly join?: PeerOptions['join']
   /**
-   * Where `filesHandler` is mounted, or that `url` with the limits of `openFiles`. @default
-   * `'/mesh/files'`, or `'/files'` if `url` is given
+   * Where `filesHandler` is mounted. To set the limits of `openFiles` too, give an object with that
+   * path as its `url`.
+   * @default `'/mesh/files'`, or `'/files'` if the session's own option `url` is given
    */
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
@@ -64,8 +65,8 @@ export interface WriteProblem extends Problem {
 }
 
 /**
- * The server has lost the data that this device knows, and keeps the device away until it is
- * restored. `discard` only hides the notice.
+ * The server has lost the data that this device knows, and keeps the device away until the server's
+ * data is restored. `discard` only hides the notice.
  */
 export interface ServerProblem extends Problem {
   readonly kind: 'server'

@@ -202,6 +202,9 @@ function mustHaveTarget(
 ): void {
   const hasRecord = key === undefined ? records.size > 0 : records.has(toMapKey(key))
   if (wholeLists.size > 0 || hasRecord) return
+  // The error suggests what may have been meant. `scope` is a list of the backup below the named
+  // one, such as `tasks:firm` for `tasks`. `teamsOfThatName` has the ids of the teams whose name,
+  // and not whose id, was given as --team.
   if (scope !== undefined) {
     const [name] = partsOfList(scope)
     throw new StoreError(

@@ -1,13 +1,25 @@
 /**
- * The interface of a data type (a CRDT), and the state that it reads and writes. An entry's state
- * is a tree of `DotNode`s. A *dot* is the id of one edit: the *actor* who made it, and that actor's
- * counter. A *register* is a field that holds one value, and shows the latest of concurrent ones.
+ * The interface of a data type (a CRDT), and the state that it reads and writes. The types
+ * themselves, and the merge, are in `../crdt/`.
+ *
+ * An entry's state is a tree of `DotNode`s. A data type reads the app's plain value from that tree,
+ * and writes an edit into it. A *dot* is the id of one edit: the *actor* (the page or process) that
+ * made it, and that actor's counter. In this file a *record* is the data type `record`, an object
+ * with fixed fields, and not a replica's copy of a key.
+ *
+ * A *register* is a field that holds one value, and shows the latest of concurrent ones. Its values
+ * usually have a *stamp*, a small version vector that says which earlier values they have replaced
+ * (`../crdt/stamps.ts`). By that a merge tells a conflict from an overwrite. Among *unstamped*
+ * values the latest simply wins.
+ *
+ * An *upgrade* is a schema migration of one entry: the app's function `upgrade` converts a value of
+ * an older version, and the result is written as an edit that no user has made.
  */
 
 /**
- * A value as JSON text, with the edit that wrote it. In a register, the actor is a stamp
- * (`crdt/stamps.ts`). Only a register has a time. Other nodes use that number for their own
- * purposes, and mostly leave it 0.
+ * A value as JSON text, with the edit that wrote it. A register's stamped value has its stamp in
+ * the place of `actor`. `timeMs` is a time only in a register. Other nodes use that number for
+ * their own purposes, and mostly leave it 0.
  */
 export type Dotted = readonly [actor: string, counter: number, timeMs: number, json: string]
 
@@ -27,8 +39,11 @@ export interface NewValue {
 /** One write of an entry. */
 export interface Edit {
   /**
-   * A put states the whole value, and an update only what it changes. An upgrade keeps no map entry
-   * from a concurrent removal.
+   * A put writes the whole value, also the parts that are unchanged. An update writes only what it
+   * changes.
+   *
+   * If Ada edits the value under a key of a map while Ben removes that key, her put or update keeps
+   * the key in the map. An upgrade of that value does not, so Ben's removal wins.
    */
   readonly kind: 'put' | 'update' | 'upgrade'
   readonly actor: string
@@ -40,14 +55,20 @@ export interface Edit {
   readonly isNew: boolean
   /** For error messages. */
   readonly field?: string
-  /** Stamps a register's value. An upgrade and `lastWriteWins` write unstamped values. */
+  /**
+   * Gives a register's new value its stamp. It is not set for an upgrade or inside `lastWriteWins`,
+   * whose values are unstamped.
+   */
   readonly stamp?: ((value: NewValue) => Dotted) | undefined
   /**
-   * The actor of an unstamped value. It is `undefined` inside a map, where the value has the edit's
-   * dot.
+   * The actor under which a register stores an unstamped value. It is `undefined` inside a map,
+   * where such a value gets the `actor` and `counter` of this edit.
    */
   readonly registerActor: string | undefined
-  /** The actors that stand for upgrades. */
+  /**
+   * Its keys are the actors under which upgrades have written. They tell an upgrade's values from a
+   * user's edits.
+   */
   readonly upgraders: ReadonlyMap<string, unknown>
 }
 
@@ -56,12 +77,16 @@ export interface Edit {
  * `register`; its members are internal.
  */
 export interface DataType<Value> {
+  /**
+   * True if each edit needs a dot of its own, as in a counter, a set or a map. It is false for a
+   * plain register, and for a record of such registers.
+   */
   readonly needsDots: boolean
   /** The name under which a record stores a field of this type, if `storedAs` has given one. */
   readonly storedName?: string
   /** The type of a record's field, or of a map's values. */
   typeOf?(name: string): DataType<unknown> | undefined
-  /** The same for a stored node, by its name. */
+  /** Like `typeOf`, but takes the name of a child node in the stored tree. */
   typeAt?(name: string): DataType<unknown> | undefined
   /** Only for a record: the app's name of the field that a stored node holds. */
   fieldAt?(name: string): string | undefined
@@ -76,8 +101,9 @@ export interface DataType<Value> {
   /** What a record's field shows while it is not set. */
   fallbackOf?(name: string): unknown
   /**
-   * For a type that combines kinds of nodes: whether its child of this name is well-typed, or
-   * `undefined` if it has no such child.
+   * Only for a type that stores a child node of its own beside those of the type that it wraps, as
+   * `multiValue` and `authored` do. Tells whether the child of this name has well-typed values, or
+   * returns `undefined` if this type does not use such a child.
    */
   leafFits?(node: DotNode, name: string): boolean | undefined
   /** Only for a type of `authored`. */

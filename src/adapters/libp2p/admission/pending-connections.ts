@@ -180,6 +180,8 @@ export class PendingConnections {
    */
   #queueHandshake(slot: Slot, listen: () => void, forwarded: Forwarded | undefined): void {
     const isTrusted = forwarded?.isTrusted === true
+    // `forwarded.address` is the client as the proxy has seen it, and `claim` is the header's entry
+    // before that. `client` gets the first address that no trusted proxy vouches for.
     slot.client = networkOf((isTrusted ? forwarded.claim : forwarded?.address) ?? '')
     // Behind a trusted proxy, the slot moves to the address of the client.
     if (isTrusted && this.#remove(slot)) {

@@ -18,11 +18,14 @@ import { s3Objects } from '../../../adapters/buckets/s3-objects.ts'
 /** The option `backup` of `startServer`. */
 export interface BackupOptions {
   /**
-   * A place that holds nothing else: `s3://BUCKET/FOLDER`, the URL of a bucket or of a folder in it,
-   * or the path of a folder on another disk.
-   * Make the bucket or folder yourself, and do not name a mount point: a disk that is not mounted
-   * must not pass for an empty backup. `s3://` leads to `AWS_ENDPOINT_URL`, or else to Amazon. All
-   * servers of a cluster name the same place. An evicted server's part is deleted after the
+   * A place that holds nothing else: `s3://BUCKET/FOLDER`, the URL of a bucket or of a folder in
+   * it, or the path of a folder on another disk. `s3://` leads to `AWS_ENDPOINT_URL`, or else to
+   * Amazon.
+   *
+   * Make the bucket or folder yourself. On a disk, name a folder below the mount point. The mount
+   * point itself exists also while the disk is not mounted, and would look like an empty backup.
+   *
+   * All servers of a cluster name the same place. An evicted server's part is deleted after the
    * retention.
    * @default the variable `DYNAMESH_BACKUP`. Without it there is no backup
    */
@@ -33,7 +36,7 @@ export interface BackupOptions {
    */
   readonly secret?: string | undefined
   /**
-   * Each moment of so many days can be restored.
+   * How many days the backup reaches back. Any moment in that time can be restored.
    * @default the variable `DYNAMESH_BACKUP_RETENTION_DAYS`, or 7
    */
   readonly retentionDays?: number | undefined

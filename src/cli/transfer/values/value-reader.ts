@@ -98,8 +98,9 @@ export class ValueReader {
   fromCell(text: string, { column, field, kind }: Target): unknown {
     const cell = { column, field, kind, text }
     const value = this.#read(cell)
-    // A huge number such as 6.02E+23 is accepted, because no number field can have held all its
-    // digits.
+    // A spreadsheet saves 4006381234567 as 4.00638E+12, and `lacksDigits` finds such a text. But a
+    // number beyond the safe integers, such as 6.02E+23, is accepted: a number field could not hold
+    // all its digits anyway.
     const isHuge = typeof value === 'number' && !Number.isSafeInteger(value)
     if (!lacksDigits(text) || isHuge || this.#choices.rounds === true) return value
     throw misread(

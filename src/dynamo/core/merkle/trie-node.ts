@@ -5,7 +5,8 @@
  * the number of the entries below it, and the sum of their hashes, which is its Merkle hash.
  *
  * A 64-bit number is passed as two 32-bit words. Parameters named `high` and `low` are the first 64
- * bits of a key's ring position, and `depth` counts the bits of it that lead to a node.
+ * bits of a key's ring position, whereas a node's fields `high` and `low` are its sum. `depth`
+ * counts the bits of a position that lead to a node.
  */
 import { addEntry, subtractEntry, type MerkleHash } from './trie-sum.ts'
 import { addWords, subtractWords } from './sum-words.ts'

@@ -12,12 +12,15 @@
  * key. Other peers may still hold the value, so each owner keeps a *grave*, a small record of
  * the delete by which it recognises that value later (`replica/graves.ts`).
  *
- * With full replication some owner is always away, so the owners that are online reap without it.
- * When that owner returns with the tombstone, the others store it, and reap it again together.
+ * Full replication is the exception to waiting for an absent owner. There every member is an owner,
+ * and nearly always one is away, so the owners that are online reap without it. When that owner
+ * returns with the tombstone, the others store it, and reap it again together.
  *
  * The code calls the first phase the *question*, and the second the *order*. The *tombstone index*
  * has a row for each delete, sorted by the delete's time. A delete is *undated* if its peer was cut
- * off, and so did not know the cluster time.
+ * off, and so did not know the cluster time. Its age is unknown, so a peer counts the grace period
+ * from the moment when its own sweep first finds the delete. It counts by `time.counted`, the time
+ * that has passed at this peer, which does not jump to the cluster time of other members.
  */
 import { isMoveTombstone } from '../../core/move-traces.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
@@ -173,9 +176,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * Returns true if a delete of this cluster time is past the grace period. An undated delete
-   * always passes here. Its age is checked in `#entryIfDue`, by the first owner alone, which counts
-   * from the time when its sweep first found the delete.
+   * Returns true if a delete of this cluster time is past the grace period. It is also true for an
+   * undated delete, whose time tells nothing. The first owner checks the age of such a delete in
+   * `#entryIfDue` before it asks, and the other owners rely on that check.
    */
   #isOld(atMs: number): boolean {
     const { time } = this.dependencies
@@ -209,8 +212,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     const tombstone = parseTombstoneKey(storageKey)
     if (tombstone === undefined) return undefined
     const { key, atMs } = tombstone
-    // `sweep` has already checked the age of a dated delete. An undated delete ages from the time
-    // in its row's value, which is 0 until this peer begins to count.
+    // A dated delete (`atMs > undated`) is old, because `sweep` passes on no others. For an undated
+    // delete, the row's value is the time at which this peer began to count the grace period, or 0
+    // if it has not begun yet.
     const isOld = atMs > undated || (yield* this.#wasReaped(key))
     const mustBeginCount = !isOld && decodeNumber(value) === 0
     const isDue = isOld || decodeNumber(value) + time.graceMs <= time.counted(this.io.now)
@@ -294,6 +298,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   *#agrees(entry: ReapEntry, from: PeerId): Task<boolean> {
     const { replica, reaped } = this.dependencies
     const row = yield* replica.load(entry.key, from)
+    // An owner that has just dropped this tombstone, in an earlier round, agrees again. Otherwise
+    // the owners that still hold it could not drop theirs.
     if (row === undefined) return reaped.holds(entry.key, entry.hash)
     return row !== 'failed' && this.#isReapable(entry, row) && !replica.isBusy(entry.key)
   }
@@ -311,7 +317,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   /**
    * Replaces tombstones by *graves*, the small records by which a deleted write is recognised if it
    * arrives later. Tells which tombstones are gone. On a full disk they are dropped without graves,
-   * unless an absent owner may still hold the values.
+   * unless an absent owner may still hold the values. `from` is the first owner that has sent the
+   * order, or `undefined` if this peer is the first owner.
    */
   *#bury(entries: readonly ReapEntry[], from: PeerId | undefined): Task<readonly boolean[]> {
     const { replica, graves, time } = this.dependencies

@@ -11,8 +11,13 @@
  * returns when the owner fails, a page was missed, or the subscription (the *lease*) is due for
  * renewal.
  *
- * The *cursor* names recent states of the list by their hashes, the field `sum` (`cursor.ts`). Any
- * owner can resume it. If none can, the reader gets the whole list again, which is a *reset*.
+ * The *cursor* names states that the reader's copy of the list has been in, newest first, by their
+ * hashes (the field `sum`, see `cursor.ts`). It is not tied to one owner: an owner that finds one
+ * of those hashes in its own history *resumes* from that state, and sends what has changed since.
+ * If no owner can resume, the reader gets the whole list again, which is a *reset*.
+ *
+ * An owner numbers its changes of the list by `version`. Each live page says which version it
+ * follows, and so the follower notices a page that was lost.
  *
  * A reader is *current* while it has all changes and gets the new ones. An owner *may lag* if it
  * may have missed writes. An owner is *unproven* if it is this browser's own replica, which may be
@@ -39,7 +44,10 @@ const noLease = 0
 const followMs = {
   /** Time until the lease is renewed. */
   renew: watchMsMax / 3,
-  /** How long a distant owner is given to connect, before the next one is dialled. */
+  /**
+   * How long an owner that is dialled on demand (a *distant* one) is given to connect, before the
+   * next one is dialled.
+   */
   dial: 2000,
   /**
    * How long a reader counts as current while it asks the owners again. It gets no live pages
@@ -103,7 +111,7 @@ export class Follower extends Machine<FollowerDependencies> {
   readonly #timer = new Timer(this.io, () => this.#resumeAt('notification'))
   /** Tells the reader that it is no longer current, if asking the owners takes too long. */
   readonly #staleTimer = new Timer(this.io, () => this.#reportNotCurrent())
-  /** The owner of the last page, if that was current. */
+  /** The owner that sent the last page, if that page told the reader that it is current. */
   #currentOwner: PeerId | undefined
   #cursor: Cursor
   /** True until the first page of a reader that wants only later changes, and not the list. */
@@ -181,6 +189,8 @@ export class Follower extends Machine<FollowerDependencies> {
       let answer = yield* this.#askOwners()
       this.#staleTimer.stop()
       if (answer === undefined) {
+        // No owner has given a usable answer. The empty page tells the reader that it is not
+        // current, and the owners are asked again after a pause.
         this.owner = undefined
         yield* this.#deliver({})
         const retryAtMs = this.nowMs + backoffMs(++failures, retryBackoff)

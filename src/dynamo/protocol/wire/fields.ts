@@ -20,7 +20,10 @@ export interface Field<Value> {
   readonly number: number
   /** Its type in `wire.proto`, with `repeated` or `optional`. */
   readonly proto: string
-  /** The value of an omitted field; `undefined` for a required one. */
+  /**
+   * The value of an omitted field. If that is `undefined`, `isNeeded` tells whether the field is
+   * required or optional.
+   */
   readonly absent: Value | undefined
   readonly isNeeded: boolean
   /** The wire version that added this field to its message; see `versions.ts`. */

@@ -72,6 +72,8 @@ class BrowserPeople implements PeopleHooks {
   }
 
   describe(record: GroupRecord): ReturnType<PeopleHooks['describe']> {
+    // `isAwaited` marks a guest who accepted her invitation just as the link changed. The roster
+    // has no link for her yet, but an owner's next visit lists her, so she is not shown as removed.
     const { isRemoved, isAwaited } = membershipOf(record).link
     return {
       isOwner: isOwner(record),

@@ -5,8 +5,8 @@
  * An invitation is stored in two places. A compare-and-swap document at a relay *offers* the
  * group's link to the guest (`invitation-register.ts`). The *roster*, the owners' signed list of
  * the group's people, has an entry for the invitation. Only format 2 of the roster has such entries
- * (`../formats/roster.ts`). The code calls the document at the relay a *register*, and `host` gives
- * it the device's storage and its relays.
+ * (`../formats/roster.ts`). The code calls the document at the relay a *register*. The parameter
+ * `host` gives the functions here the device's storage and its relays.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
@@ -72,8 +72,8 @@ export function checkedInvitationOptions(options: InvitationOptions): CheckedOpt
 }
 
 /**
- * True if the roster has format 2, and space for one more entry. Entries of ended invitations are
- * dropped only with a new link.
+ * True if the roster has format 2, and is less than half full of invitations. Those that have ended
+ * count too, because their entries are dropped only with a new link.
  */
 export function canInvite(group: KnownGroup): boolean {
   const roster = rosterOf(group)

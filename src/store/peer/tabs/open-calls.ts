@@ -179,7 +179,10 @@ export class OpenCalls {
     })
   }
 
-  /** A tick passed without a leader that answers. */
+  /**
+   * Call when a tick of the tab's timer (`tickMs`) has passed without a leader that answers. It
+   * fails the calls that have waited too long.
+   */
   waited(): void {
     for (const call of this.#calls) {
       if (callTable[call.name].isEndless) continue
@@ -244,7 +247,7 @@ export class OpenCalls {
     return this.#clock.wallMs() - sentMs > tombstoneGraceMsMin
   }
 
-  /** A leader has asked for a part of the write, and has got it. */
+  /** Notes that a write has made progress: the caller has answered a question of the leader. */
   #writeAdvanced(call: OpenCall): void {
     // If this tab was frozen, the question itself may be hours old, and proves no recent progress.
     // So a call that is too old already stays too old.

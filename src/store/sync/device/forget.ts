@@ -38,7 +38,7 @@ const laterCallsMs = 60_000
 
 /** A running peer whose data is to be deleted. */
 export interface Forgetting extends CountedPeer {
-  /** Asks each tab that has added a part. */
+  /** For each tab that has added a part, the function that counts or erases that tab's parts. */
   readonly tabsWithParts: ReadonlySet<AskParts>
   /** Throws once the run is over. */
   mustRun(): void
@@ -88,6 +88,7 @@ export async function forgetDevice(
   const { until, isLate, untilFlushed } = waitingFor(own, peers, parts, checked.timeoutMs)
   // Step 1: wait until the work is delivered and backed up.
   const deliveries = peers.map(peer => beginDeliveryCheck(peer, isLate))
+  // Each part, too, checks that the server still has its recent work.
   parts.verify()
   const isDelivered = (): boolean =>
     deliveries.every(isOver => isOver()) && parts.isIdle && (parts.isVerified || isLate())
@@ -101,10 +102,11 @@ export async function forgetDevice(
   // If the sign-out is going to be refused anyway, no peer leaves the ring.
   const isBlocked = !isForced && hasWorkBesideReplicas(own, left, parts)
   if (isCheckOnly) {
-    // With `checkOnly`, the call only foretells the result, and nobody leaves the ring. Copies that
-    // are only in this replica would count as unsent now, although a connected member hands them
-    // over when it really leaves. So the count is skipped if that is all that remains, and `force`
-    // is off.
+    // With `checkOnly`, the call only foretells the result, and nobody leaves the ring. Say that
+    // Ada is online, and her only unsent work is copies in her replica. A real sign-out would hand
+    // those off in step 2, and succeed. Counting them here would wrongly foretell a refusal, so in
+    // that case nothing is counted. With `force` the count refuses nothing, so it is always made,
+    // and tells how much is unsent.
     if (isBlocked || isForced || !isOnline(own)) countAndRefuseLoss()
     return { givenUp }
   }
@@ -179,9 +181,10 @@ interface Waiting {
    */
   readonly isLate: () => boolean
   /**
-   * Waits until the servers have backed up the acknowledged writes. Each of `flushes` is a check to
-   * poll, which becomes true by itself in the end. If the caller has set a timeout, this wait takes
-   * at most half of what is left of it.
+   * Waits until the servers have backed up the acknowledged writes. `flushes` has a check for each
+   * peer that has asked its servers to do so. A check turns true once each server has answered or
+   * its request has timed out, so this wait always ends. If the caller has set a timeout, this wait
+   * also takes at most half of what is left of it.
    */
   readonly untilFlushed: (flushes: readonly (() => boolean)[]) => Promise<void>
 }
@@ -209,7 +212,8 @@ function waitingFor(
     await parts.count()
     own.mustRun()
     if (hasEarlierCalls()) stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
-    // A batch or a clear has advanced. Forgetting the lowest count restarts the timeout below.
+    // `calls.steps` grows whenever a batch or the clearing of a list advances. Resetting
+    // `fewestUnsent` makes the next count look like progress, which restarts the timeout below.
     if (calls.steps > steps && clock.monotonicMs() < stepsCountUntilMs) fewestUnsent = Infinity
     steps = calls.steps
     const unsent =
@@ -250,9 +254,9 @@ function beginDeliveryCheck(peer: Forgetting, isLate: () => boolean): () => bool
   const { connectivity } = run
   const isAnswered = outbox.verifyDelivered()
   // True if no connection is to be expected. Being disconnected is not enough, because a peer that
-  // has just started is disconnected long before its first dial can have failed. It must also know
-  // that it is offline, or expect no other peer. `isReaching` is true without a connection only in
-  // that second case.
+  // has just started is disconnected long before its first dial can have failed. So it must also
+  // know that it is offline, or else need no other peer. `isReaching` tells the latter: without a
+  // connection, it is true only for a full replica, or for a peer that is alone in its ring.
   const staysAlone = (): boolean =>
     connectivity.isDisconnected && (connectivity.isOffline || connectivity.isReaching)
   return () => {
