@@ -112,7 +112,7 @@ export class FeedEvents {
     const next = await this.#pages.next()
     if (next.done === true) return undefined
     const { changes, ...rest } = next.value
-    // The peer keeps the values too, until the next page is asked for.
+    // The values count twice, because the peer keeps them too until the next page is asked for.
     const bytes = changes.reduce(
       (sum, { values, siblings }) =>
         sum + 2 * bytesIn(values) + objectBytes * (1 + siblings.length),

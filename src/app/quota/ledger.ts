@@ -42,8 +42,8 @@ import {
 } from './stored.ts'
 
 /**
- * The delays before a save. Most edits change a count by too little to be worth two more writes at
- * once.
+ * The delays before a save. A save costs two writes, the account's row and its summary, and most
+ * edits change a count by too little to be worth those at once.
  */
 const saveMs = { soon: 300, later: 30_000 }
 /** A change is saved soon once it is this share of the usage, or of the distance to the quota. */

@@ -138,8 +138,8 @@ class PageTeams implements Teams, TeamDependencies {
     const id = await this.#send(input)
     const { refusal } = await this.#actions.answer(id)
     if (refusal === undefined) return until(this.#ticketed, now => !now.isRenewing, this.#signal)
-    // The caller gets the refusal, so the session need not list it as a problem. After a reload
-    // there is no caller, and it is listed.
+    // The caller gets the refusal, so the session need not list it as a problem. If the page is
+    // reloaded before the answer, this line never runs, and the session does list the refusal.
     await this.#actions.dismiss(id).catch(() => undefined)
     throw errorOfReason(refusal.reason)
   }

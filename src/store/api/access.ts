@@ -16,9 +16,9 @@ export interface TicketGrant {
    * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as
    * `list/item`. So `'user:4'` covers `'user:4/cart'`, `['user:4', 'cart']` and
    * `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
-   * also `['cart', '4:x']`. `[]` covers every key but the accounts of `dynamesh/better-auth`. It
-   * covers rooms of such names too, and `':presence:hall'` covers only the room `'hall'`.
-   * `'user:4/'` covers the entries of that list, and no list below it.
+   * also `['cart', '4:x']`. `[]` covers every key but the accounts of `dynamesh/better-auth`.
+   * `'user:4/'` covers the entries of that list, and no list below it. A grant that covers a key
+   * also covers the room of that name, and `':presence:hall'` covers only the room `'hall'`.
    *
    * Names are compared as they are, so pass those that users choose through `encodeURIComponent`:
    * here, in `.in(name)`, and in the names for `derive` and `files.add`. Only the `user` of
@@ -46,9 +46,9 @@ export interface TicketGrant {
   readonly author?: string
   /**
    * Items that each list under the prefix may have. A write that adds one more fails with
-   * `ERR_LIST_FULL`. It counts all items, whoever wrote them, and the grant with the longest prefix
-   * decides. Users who add items at the same moment may pass it together. While no owner of the
-   * list can be reached, its writes wait on the device.
+   * `ERR_LIST_FULL`. The limit counts all items, whoever wrote them, and the grant with the longest
+   * prefix decides. Users who add items at the same moment may exceed the limit together. While no
+   * owner of the list can be reached, its writes wait on the device.
    * @default only the servers' `keysMax`
    */
   readonly itemsMax?: number | undefined
@@ -101,7 +101,8 @@ export interface TicketOptions {
   /**
    * Up to 1,024, for a client only. A request costs the same however many there are. A user can
    * fill a new list offline only if a grant covers it already, as `'board:ada'` covers
-   * `'board:ada:trip'`. She can then never be removed from that list.
+   * `'board:ada:trip'`. You then cannot take that one list from her, because the wider grant still
+   * covers it.
    * @default none: it may touch no key
    */
   readonly grants?: readonly TicketGrant[] | undefined
@@ -143,7 +144,7 @@ export interface RevokeResult {
    * peer next meets a member.
    */
   readonly confirmed: boolean
-  /** What else must be done. With a secret, that is to replace it. */
+  /** What else must be done. If the cluster has a secret, you must replace the secret. */
   readonly warnings: readonly string[]
 }
 

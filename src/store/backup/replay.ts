@@ -46,7 +46,10 @@ export function throwIfAborted({ signal }: RestoreOptions): void {
 export const fixCauseFirst =
   'If a warning has named a cause, such as a permission, fix that and try again.'
 
-/** Throws `ERR_BACKUP_CORRUPT`, unless the operator has accepted the gap. */
+/**
+ * Throws `ERR_BACKUP_CORRUPT`, unless the operator has accepted the gap. `goodMs` is a time before
+ * the damage, which the error suggests restoring instead.
+ */
 export function damage(
   { sealed, skipsDamage, gap }: RestoreOptions,
   what: string,

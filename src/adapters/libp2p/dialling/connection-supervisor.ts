@@ -51,7 +51,11 @@ export interface SupervisorOptions {
    * it dials only to send it a message.
    */
   isDistant(peer: PeerId): boolean
-  /** True for a client, which connects once to each of its addresses to join by. @default false */
+  /**
+   * True for a client. A client connects at least once to every address that `join` was given, even
+   * if the peer there is distant.
+   * @default false
+   */
   dialsEveryJoin?(): boolean
   /** True when others can dial this peer. */
   isDialable(): boolean
@@ -114,7 +118,7 @@ interface Link {
    * earlyWebRtcWaitsMs}.
    */
   webRtcDueMs: number
-  /** The waits before the early tries that are left. */
+  /** The remaining waits of the *early tries*, the first tries of WebRTC, on a fixed schedule. */
   readonly earlyWaitsMs: number[]
 }
 

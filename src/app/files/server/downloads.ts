@@ -54,7 +54,8 @@ export class Downloads {
         permit.end()
         return Response.json({ url: found.href })
       }
-      // A device resumes where its download broke off, and `read` always begins at the start.
+      // A device asks for a range to resume a download that broke off. But `read` always begins at
+      // the start of the file, so the bytes before the range are read and dropped.
       const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
       const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
       const wanted = range === undefined ? found : found.pipeThrough(slicing(...range))

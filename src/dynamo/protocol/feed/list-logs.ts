@@ -185,8 +185,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * Counts the list's rows if there is no tally, or if the last count has failed. Returns false if
-   * this count fails too, or if the tally is dropped meanwhile.
+   * Computes the tally by a scan of the list's items, if there is no tally or the last scan has
+   * failed. Returns false if this scan fails too, or if the tally is dropped meanwhile.
    */
   *#ensureTally(log: ListLog): Task<boolean> {
     const earlier = log.tally
@@ -199,7 +199,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     if (!(yield* tally.counted()) || log.tally !== tally) return false
     if (tally !== earlier && tally.items >= savedItemsMin)
       this.dependencies.index.hashes.trailerChanged(log.partition)
-    // The head is written only if the list has grown, so that the next run keeps enough log rows.
+    // The number of items in the head decides how many log rows a truncation keeps. A larger number
+    // is stored now, or the next run would keep too few rows. Any other number can wait for the
+    // next write of the head.
     if (tally.items > Math.max(log.head.items, logRowsMin))
       spawn(this.#saveHead(log, { items: tally.items }))
     else log.head = { ...log.head, items: tally.items }
@@ -207,14 +209,18 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * The earliest cluster time at which this owner may claim to have had a state of this log. It is
+   * The earliest date, in cluster time, that this owner gives to a past state of the list. It is
    * never before the end of the last long *break*, a time in which no log was kept.
    *
-   * Say that during a break an item is created, Ada reads it at another owner, and it is deleted
-   * and reaped. The list's hash is as it was before, so the hash cannot show this hole in the log,
-   * and Ada would never hear of the delete. But reaping takes a whole grace period, and
-   * `feed-server.ts` resumes a reader only from a state whose date is close to the reader's. Dating
-   * all states after the break makes Ada get a reset.
+   * Dates are needed because a list can return to an earlier hash. Say that Ada's cursor is from
+   * before a break. During the break an item is created, Ada gets it from another owner, and it is
+   * deleted and reaped. The list's hash is then that of her cursor again, and this log has no row
+   * of the item. If she were resumed here, she would never hear of the delete.
+   *
+   * So `feed-server.ts` resumes a reader only from a state that is dated at most half a grace
+   * period after her cursor. Reaping takes a whole grace period, so the break has ended later than
+   * that. With every state dated at the end of the break or later, none matches, and Ada gets a
+   * reset.
    */
   sinceMs(log: ListLog): number {
     this.#detectBreak()
@@ -459,8 +465,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
 
 /**
  * True when a copy with a value is dropped: it was handed off, discarded or damaged. The item still
- * exists at the other owners. If a reader were sent a delete, those owners would never correct it.
- * So the drop is not logged, which leaves a hole on purpose.
+ * exists at the other owners. If the drop were logged, a reader would take the item for deleted.
+ * The other owners would never send it to her again, because the item has not changed in their
+ * logs. So the drop is not logged, which leaves a hole on purpose.
  */
 function isLoss(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
   return after === undefined && before !== undefined && !isDeleted(before)

@@ -218,7 +218,9 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   }
 
   /**
-   * Fills in large values that this peer forwarded itself: the coordinator does not send them back.
+   * Completes a copy of this peer's own put. This peer has forwarded the put's value to the
+   * coordinator, so the coordinator leaves a large value out of the copy that it sends back. The
+   * value is taken from the put, which is still open here.
    */
   #withOwnValues(record: StoredRecord): StoredRecord {
     if (isWhole(record)) return record
@@ -232,8 +234,9 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   }
 
   /**
-   * Returns `'not-owner'` if this peer must not take the write. Without hints it must own the key.
-   * With hints, it and their targets must be distinct members of the ring.
+   * Returns `'not-owner'` if this peer must not take the write. `hintFor` names the owners for
+   * which this peer is to keep the copy. If it is empty, this peer must own the key itself.
+   * Otherwise this peer must be a member of the ring, and each named owner must be another member.
    */
   #refusal({ key, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
     const { routing } = this.dependencies

@@ -13,6 +13,9 @@
  * | lockout  | The replacement of a person's keys and keyring, after she has lost a device.        |
  * | forget   | To delete a group from one device.                                                  |
  *
+ * A *guest* is somebody who joins by an invitation, which admits one person. A *device link* is a
+ * URL that gives another device of the same person her keyring.
+ *
  * `PeopleHost` is the platform that this code runs on, and has nothing to do with the host of a
  * room. A *segment* is one signed file in a mailbox. A roster of format 1 knows one owner, and one
  * of format 2 gives each person a role.
@@ -68,11 +71,17 @@ export interface Card {
   readonly link: string
   /** If set, `person` is only a further key of the person who has this id. */
   readonly sameAs?: string
-  /** With a roster of format 2 or the option `history`, both keys sign `sameAs`. */
+  /**
+   * The signatures of the keys `person` and `sameAs`, which prove that both are one person's. They
+   * are needed with a roster of format 2, or with the option `history`.
+   */
   readonly signatures?: readonly string[]
   /** With the option `history`, `person` signs the card (`../cards/signed-cards.ts`). */
   readonly signature?: string
-  /** The ids that the person had before she forgot the group, which this card retires. */
+  /**
+   * The person's earlier ids in this group. Ben forgets the group, which deletes his key, and
+   * rejoins under a new key. His old key has signed a *farewell*, so that he is not listed twice.
+   */
   readonly farewells?: readonly Farewell[]
 }
 
@@ -114,7 +123,11 @@ export interface Membership {
   readonly lockout?: WaitingLockout | undefined
   /** The ids of the keys that a lockout has replaced. */
   readonly retired?: readonly string[] | undefined
-  /** The id of the last new keyring for which this group has got its keys (`../keyrings/new-keyring.ts`). */
+  /**
+   * After a lockout the person changes to a new keyring, and each of her groups needs new keys.
+   * This is the id of the last keyring for which that was done in this group, so that an
+   * interrupted change does not do it twice (`../keyrings/new-keyring.ts`).
+   */
   readonly movedToKeyring?: string
   /** The lockout requests that this owner has read, and the cluster at which she last read them. */
   readonly lockoutRequests?: {
@@ -194,8 +207,9 @@ export interface PendingClaim extends ClaimedInvitation {
   readonly key: KeyPair
   readonly invite: Invite
   /**
-   * The ids of the links before `invite`. The field is there if she was removed from the group, and
-   * its rosters have confirmed all of `invite`.
+   * The ids of the links before `invite`. The field is set only for a guest who was once removed
+   * from this group. Anybody can make an invitation, so her device has then taken `invite` and
+   * these ids from the group's signed rosters, and not from the invitation.
    */
   readonly replaces?: readonly string[] | undefined
   /** The name that the owner has given the guest. */
@@ -256,7 +270,7 @@ export interface Forward {
   readonly visitedMs?: number
 }
 
-/** A last-writer-wins register with a logical clock. */
+/** A text with a logical clock. The last writer wins (`laterText`). */
 export interface VersionedText {
   readonly text: string
   readonly version: number
@@ -326,11 +340,15 @@ export interface OwnPerson {
    * `entries` are the groups in that keyring.
    */
   readonly unfinishedMove?: { readonly entries: readonly KeyringGroup[] } | undefined
-  /** The id of the keyring that a failed lockout has made, until a device link hands it out. */
+  /**
+   * The id of the keyring that an unfinished lockout has made. A retry of the lockout reuses that
+   * keyring, because no other device has it. So the field is cleared when a device link is made.
+   */
   readonly unsharedKeyring?: string | undefined
   /**
-   * The checkpoint of the last sync. While the device's own keyring still has `hash`, the segments
-   * in `seen` need not be fetched or replaced.
+   * The checkpoint of the last sync of the keyring. `hash` is that of the keyring's content as this
+   * device had it then, and `seen` names the segments that the relays had. While the device's
+   * content still has that hash, those segments need not be fetched or replaced.
    */
   readonly synced?: { readonly hash: string; readonly seen: readonly string[] } | undefined
 }

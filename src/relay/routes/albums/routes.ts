@@ -162,7 +162,8 @@ export class FileRoutes {
       return chunk
     }
     let unsentFirstChunk = await readChunk()
-    // The bytes of the chunk before the offset were read too, so they count for the limits.
+    // The offset may lie inside a chunk. That chunk was read whole, so its bytes before the offset
+    // count for the limits too.
     this.#dependencies.gate.charge(transfer.address, offset % hashedChunkBytes)
     const next = async (): Promise<Uint8Array | undefined> => {
       const chunk = unsentFirstChunk

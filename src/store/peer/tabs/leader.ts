@@ -26,15 +26,18 @@ export interface Term {
   /** Aborts when the term is over. The storage must refuse everything from then on. */
   readonly lease: AbortSignal
   /**
-   * True if this tab has used a leader before. Its calls may be waiting, so the start does not wait
-   * for other peers.
+   * True if this tab has sent its calls to a leader before. Some of those calls may still be
+   * waiting, so the start does not wait for other peers.
    */
   readonly isTakeover: boolean
   /** The id of the tab that leads. */
   readonly tabId: string
   /** The name under which the startup cache is valid (`last-run.ts`). */
   readonly runName: string
-  /** Only on a first visit with a mailbox. */
+  /**
+   * On a first visit to a group with a mailbox, the page makes an identity and starts its downloads
+   * before the peer runs. This passes both on to the peer.
+   */
   readonly handover?: Handover | undefined
   /** Call it after each step of a long start, to show that the start is making progress. */
   readonly advanced: () => void

@@ -11,10 +11,14 @@
  * devices have it, and then `delivered`, or else `refused` (`entry-state.ts`). Its *row* is its
  * stored form. A *retained* write stays after its delivery, in case the owners lose it.
  *
- * Entries are sent in the order of their *rank*. A *draft* is a provisional entry that is stored
- * but not sent (`drafts.ts`). A *dependent* write waits for all work before it
- * (`dependent-writes.ts`). A *call record* says that a tab's call was executed, so that the tab can
- * repeat the call safely.
+ * A waiting entry is *accepted* once its failure can no longer be reported by rejecting its call.
+ * That is the argument of `new Waiting`. Entries are sent in the order of their *rank*. The sender
+ * has two queues of keys: `wake(name, true)` adds a key to the urgent one, and `false` to the
+ * backlog.
+ *
+ * A *draft* is a provisional entry that is stored but not sent (`drafts.ts`). A *dependent* write
+ * waits for all work before it (`dependent-writes.ts`). A *call record* says that a tab's call was
+ * executed, so that the tab can repeat the call safely.
  */
 import { openJournal } from './journal.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -213,10 +217,11 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of [...this.entries.at.refused.entries.values()])
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
-      // Each delivered write is one of three cases. If the device has no cached copy of its key,
-      // the key is read from the owners. If a restore of the servers might need the write, it is
-      // kept. Otherwise it is removed once it is so old that somebody may have deleted it, and the
-      // tombstone may have been reaped, since it could then bring the value back (`retention.ts`).
+      // A delivered write may be all that the device has of its key, because the acknowledgement
+      // brought no copy to cache. The key is then read from the owners. Any other delivered write
+      // stays while a restore of the servers might need it. After that, it is removed once it is so
+      // old that somebody may have deleted it and the tombstone may have been reaped. Sending it
+      // again could then bring the deleted value back (`retention.ts`).
       if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
       else if (isRetainedForRestore(this.#dependencies, entry)) continue
       else if (mayHaveBeenReaped(this.#dependencies, entry)) this.#remove(entry)
@@ -322,10 +327,10 @@ export class Outbox implements Overlay, SendingOutbox {
     // so that the write waits for the work before it, and not for later work.
     if (entry.isDependent) this.dependents.holdsBack(entry)
     this.#sender.wake(entry.name, true)
-    // The row is written at once, unless many calls are open and this one does not wait for the
-    // disk. Such a bulk write is usually acknowledged before it needs its rows. The test counts
-    // calls and not writes in flight, so a user's edit is stored at once even while a backlog is
-    // sent.
+    // The row is written at once, except in a bulk write, in which many calls are open and this
+    // call does not wait for the disk. The owners usually acknowledge such a write before its row
+    // is needed. A bulk write is recognised by its open calls, and not by the writes in flight.
+    // Otherwise the sending of a backlog would look like one, and delay the row of a user's edit.
     if (options.until === 'saved here' || this.#callers.size < streamWritesMin)
       this.#rows.update(entry)
     this.#storeAndShow(entry)
@@ -342,9 +347,9 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * Enters the writes of a batch, one for each key, and stores them in one commit. None is sent
-   * before that. An entry is *accepted* once its failure can no longer be reported by rejecting its
-   * call. A batch's entries are so from the start, because a refusal of one cannot take back the
-   * others. Returns the outcomes that {@link put} would.
+   * before that. The entries are accepted from the start: the refusal of one cannot take back the
+   * others, so it cannot be reported by rejecting the whole call. Returns the outcomes that {@link
+   * put} would.
    *
    * @throws `ERR_OUTBOX_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
    */
@@ -403,8 +408,9 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * True if the entry would become a sibling of too many unsent writes of its key, because it has
-   * not seen them. A write that `endsStep` is not counted: the servers must validate such a write
-   * before the next one of its key.
+   * not seen them. Entries with `endsStep` are not counted. Such an entry is not an independent
+   * value. A later edit was made on top of it, and it stays only because the servers must validate
+   * the two edits one after the other (`coalescing.ts`).
    */
   #hasTooManySiblings(entry: OutboxEntry): boolean {
     const others = this.entries.of(entry.name)
@@ -420,8 +426,9 @@ export class Outbox implements Overlay, SendingOutbox {
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
     for (const record of entry.callRecords) record.isExecuted = true
     // Ada sets an item's price, and Ben then edits the item many times. Each of his writes must go
-    // on naming her write, so that a server which was restored from a backup can tell that his
-    // value contains her edit. So a new entry copies those names from the previous one.
+    // on listing the request id of her write, so that a server which was restored from a backup can
+    // tell that his value contains her edit. That list is bounded, and his own ids would soon push
+    // hers out. So a new entry copies the ids of other writers from the previous entry.
     if (this.#dependencies.protocol.isClient) {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
@@ -517,9 +524,11 @@ export class Outbox implements Overlay, SendingOutbox {
 
   markSent(entry: OutboxEntry): Promise<void> | undefined {
     entry.mayBeStoredElsewhere = true
-    // If the disk has, or is getting, a row of this entry or of one that it replaces, the entry is
-    // saved with the flag, and the sender waits for that. Any other entry gets the flag in its
-    // first row, so disk and network can work side by side.
+    // A new edit must not replace an entry that may have been sent, because it needs that entry's
+    // dot to supersede it. The next run must know that too. So if the disk has, or is getting, a
+    // row of this entry or of one that it replaces, the sender waits until the entry is saved with
+    // `mayBeStoredElsewhere`. Any other entry has no row that could be outdated, and gets the flag
+    // in its first row. It is sent while that row is being written.
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
   }
 
@@ -599,7 +608,8 @@ export class Outbox implements Overlay, SendingOutbox {
     const waiting = entry.state.stage === 'refused' ? entry.state.before : entry.state
     if (waiting.stage === 'waiting' && waiting.awaitsCommit) {
       waiting.awaitsCommit = false
-      // Unlike a single write, a batch does not try the network in place of the disk.
+      // If the disk refuses a single write, that write may still succeed by reaching the owners. A
+      // batch must be stored whole before any of it is sent, so its entries fail here.
       if (failureWithoutRow !== undefined && this.entries.contains(entry)) {
         this.failed.waitAgainIfRefused(entry)
         return this.failed.storedNowhere(entry, failureWithoutRow)

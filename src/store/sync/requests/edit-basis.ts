@@ -13,8 +13,12 @@
  *
  * A *draft* is a provisional write that is stored in the outbox, but not sent, while its edit waits
  * for the owners. The real write replaces it. If the page ends first, the draft is sent instead
- * (`../outbox/drafts.ts`). The *record* of a call says that the call was executed, so that a tab
- * can repeat it safely (`../outbox/taken-calls.ts`).
+ * (`../outbox/drafts.ts`). A put or a delete gets a draft if its read is slow (`draft`). An edit
+ * that the calling tab has on its screen already gets a draft without that delay (`draftShown`).
+ *
+ * When another tab becomes the leader, each tab repeats its unanswered calls. The *record* of a
+ * call is stored with the call's write or draft. It tells the new leader that the call was
+ * executed, and must be skipped (`../outbox/taken-calls.ts`).
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
@@ -34,11 +38,12 @@ import type { Reading, Reads } from './reads.ts'
 
 /**
  * When an edit waits for the owners' value. With a connection, every policy but `never` asks the
- * owners. The policies differ in what they do while the device is still connecting:
+ * owners, unless the view is fresh or the edit is hurried. The policies differ in what they do
+ * while the device is still connecting:
  * - `always`: the edit waits for the connection. It fails if the key stays unknown.
  * - `drafted`: it waits too. The edit is on the screen already, and is stored as a draft
- *   meanwhile. A key that the device does not know counts as absent, which is also what the
- *   destination of a move needs.
+ *   meanwhile. A key that stays unknown counts as absent. A move reads its destination with this
+ *   policy too, so that it does not fail because the device has never seen that key.
  * - `if-known`: it waits only if the device knows a write of the key.
  * - `if-online`: it does not wait for the connection.
  * - `never`: it asks no owner, because the calling tab has computed the value already.
@@ -183,8 +188,9 @@ export class EditBasis {
    * `base` has the values that the user edited. The new draft replaces the earlier drafts among
    * those values. `isBehind` says that another call holds the key's lock.
    *
-   * The next leading tab sends any draft that it finds. So the draft is stored with the record of
-   * its call, and a call that was executed already gets no draft.
+   * If the leader changes, the next leader sends any draft that it finds, and the tab also repeats
+   * its call. The edit must not count twice. So the draft is stored with the record of its call,
+   * and a repeated call that was executed already gets no draft.
    */
   draftShown(
     key: Uint8Array,
@@ -207,14 +213,15 @@ export class EditBasis {
       const write = makeDraft(local)
       const containedRequests = earlier.flatMap(each => [each.request, ...each.follows])
       const unrecordedCalls = earlier.flatMap(each => this.#shownDrafts.get(each) ?? [])
-      // The draft may carry the record of its call at once only if no earlier call still lacks one.
-      // See `#recordShownDrafts`.
+      // The draft may carry the record of its call at once only if no earlier call still lacks one
+      // (`#recordShownDrafts` says why). That holds if no other call has the key's lock, or if this
+      // draft contains earlier drafts whose calls all have their records.
       const isInOrder = !isBehind || (earlier.length > 0 && unrecordedCalls.length === 0)
-      // A call that `overwrites` its key makes the tab's earlier calls for that key needless. A
-      // draft must not have that effect, because it keeps the values that its tab has not seen. So
-      // the flag is cleared in the draft's record of the call.
+      // If a record says that its call `overwrites` the key, the next leader skips the tab's
+      // earlier calls for that key. But a draft replaces only the values that its tab has seen, so
+      // it does not make those calls needless. The draft's record therefore has the flag cleared.
       const ownCalls = call === undefined ? [] : [{ ...call, overwrites: false }]
-      // Those drafts have no dots yet, so the new draft supersedes them by their request ids.
+      // The earlier drafts have no dots yet, so the new draft supersedes them by their request ids.
       const seen = withUndotted(write.seen, containedRequests)
       draft = this.#storeDraft({ ...write, seen }, isInOrder ? ownCalls : [])
       if (draft === undefined) return
@@ -375,9 +382,12 @@ export class EditBasis {
   }
 
   /**
-   * Returns true if the view is fresh enough to edit. It never is for a call with a `requestId`: a
-   * feed leaves out which requests a value has superseded, and only those tell whether a retry has
-   * counted already.
+   * Returns true if the view is fresh enough to edit. `hasCaughtUp` says that a watch of this very
+   * key has just become current.
+   *
+   * The view is never fresh enough for a call with a `requestId`, which may be a retry. Only the
+   * request ids that a value has superseded tell whether the first attempt has counted. A feed
+   * leaves those ids out, so the owners must be asked.
    */
   #isFresh(key: Uint8Array, { named }: CheckedRequestOptions, hasCaughtUp = false): boolean {
     return (
