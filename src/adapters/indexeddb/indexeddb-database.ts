@@ -19,9 +19,11 @@
  * The object store `meta` holds the epoch, the reserve, whether the storage is open, whether rows
  * were lost, and rows that were found damaged.
  *
- * A transaction commits by itself as soon as it has nothing to do, so nothing but its own requests
- * is awaited inside one. In Chromium a write is committed in the task that begins it, because a
- * transaction that waits for its tab locks out the next opener if that tab hangs.
+ * IndexedDB commits a transaction by itself as soon as no request is pending. So inside a
+ * transaction, this file awaits nothing but that transaction's own requests. In Chromium a write
+ * does not even await those: it makes all its requests and calls `commit()` synchronously. If the
+ * transaction needed its tab to run again and that tab hung, it would stay open, and block the next
+ * opener.
  */
 import { unwrap, type IDBPDatabase } from 'idb'
 import { pooledBytes } from '../../dynamo/core/bytes/pooled-bytes.ts'
@@ -47,8 +49,9 @@ import { readScanChunk, type ScanChunk, type ChunkRequest } from './scan-chunks.
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /**
- * How many earlier epochs are kept as keys, which make their openers' commits fail (`passFence`).
- * An even older opener still gets no acknowledgement, because each commit also reads the epoch.
+ * Each new opener stores the previous epoch as a key in `meta`, which makes the previous opener's
+ * commits fail (`passFence`). This many of those keys are kept. An opener whose key is gone still
+ * reports no commit as successful, because each commit also reads the current epoch.
  */
 const FENCES_MAX = 1024
 
@@ -91,7 +94,8 @@ export interface DatabaseOptions {
   /** Is told how far the rebuilding of an earlier database has got. */
   readonly logger: Logger | undefined
   /**
-   * The reader of the log that the web page has already used, and which has cached most entries.
+   * The log's reader, if this tab has read the log before it opens the storage. That reader has
+   * cached most entries.
    */
   readonly logReader?: LogReader | undefined
 }
@@ -325,8 +329,8 @@ export class IndexedDbDatabase {
       }
       onCommitted = rows && this.#log.append(transaction, rows, total)
     }
-    // A commit that only appends to the log needs no further fence: a later opener has taken the
-    // number of that entry.
+    // A commit that only appends to the log needs no further fence. If a later opener has taken
+    // over, it has sealed the log under the number of this entry, so the append fails.
     const isEntryAlone = large.length === 0 && this.#hasReserve && !this.hasLostRows
     let fence: Fence = 'epoch'
     if (hasSpace) fence = isEntryAlone ? 'seal' : 'key'

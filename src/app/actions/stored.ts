@@ -22,8 +22,8 @@ export interface StoredAction {
   readonly name: string
   readonly input: unknown
   /**
-   * The kinds of the device's components, such as `'file'`, whose earlier work the action waits
-   * for. The outbox does not send it before that work is sent
+   * The kinds of other work on the device that must be sent before this action, such as `'file'`
+   * for the uploads that began earlier. The outbox holds the action back until then
    * (`store/sync/outbox/dependent-writes.ts`), so back ends need not know the field.
    */
   readonly waitsFor?: readonly string[]
@@ -41,14 +41,16 @@ export interface StoredAction {
   readonly retries?: readonly string[]
   /**
    * Is set if the device has put the action back into its inbox, because a restore of the servers
-   * has lost its answer (`app/policy/action-journal.ts`). It repeats the action's name. Where
-   * 0.10.0 or earlier has stored the action, its `name` is empty.
+   * has lost its answer (`app/policy/action-journal.ts`). The action may have run already, so a
+   * back end that has to decide it again refuses it with `lostReason`. The value is the action's
+   * name, because 0.10.0 and earlier stored such an action with an empty `name`.
    */
   readonly lost?: string
   /**
-   * Is set for an answered action whose input has left the inbox (`inbox-value.ts`). Such an action
-   * is a *stub*. The field says who wrote the inbox in which the stub was found: a back end, or the
-   * device (`'page'`).
+   * Is set for a *stub*: an answered action whose input has been removed from the inbox
+   * (`inbox-value.ts`). The value says who wrote the inbox in which the stub was found: a back end,
+   * or the device (`'page'`). If both have written the inbox at the same time, the merge needs that
+   * to prefer the device's version.
    */
   readonly stub?: 'back end' | 'page'
 }
@@ -87,7 +89,7 @@ export interface Accepted {
 }
 
 export interface Runner {
-  /** The id of the back end in its group. */
+  /** The id of the back end, which tells it apart from the app's other running back ends. */
   readonly id: string
   /** Counts the attempts of all back ends, from 1. */
   readonly attempt: number

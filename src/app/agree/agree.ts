@@ -60,17 +60,18 @@ const stateBytes = 128
 /**
  * Changes the JSON value of a key, and returns the result. All calls for one key take effect in one
  * order, whichever peer makes them. A call that resolves has taken effect once. `change` may run
- * several times, and one of its results counts. Its `undefined` frees the key, which nothing but
- * `agree` may write. A `put`, a delete or an expiry would forget what was agreed. A page cannot
- * call it.
+ * several times, and one of its results counts. If it returns `undefined`, the key has no value any
+ * more. Write the key only with `agree`, because a `put`, a delete or an expiry would forget what
+ * was agreed. A page cannot call `agree`.
  *
  * It is a linearizable compare-and-set, by Paxos, and takes five requests. A call that fails may
- * still take effect, once. So store who holds a name, as the example does, and a retry recognises
- * its own success.
+ * still take effect, once. So to reserve a name, store who holds it, as the example does. A retry
+ * can then tell that the failed call has reserved the name for the same user.
  *
- * With a continuous backup, a new value is in the bucket before the call resolves, so a lost
- * machine gives no number twice. That takes up to a second unless the call changes nothing, so make
- * many calls at once.
+ * With a continuous backup, a new value is in the bucket before the call resolves. So a counter
+ * gives out no number twice, even if its machine is lost and restored. A call that changes the
+ * value waits up to a second for that. Concurrent calls share the wait, so do not await many calls
+ * one after the other.
  *
  * @throws `ERR_READ_QUORUM` or `ERR_WRITE_QUORUM` without a majority of the key's owners,
  * `ERR_NOT_DURABLE` if one of them is a tab, `ERR_CONFLICT` if others go on outbidding it. With the

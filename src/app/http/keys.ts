@@ -1,7 +1,10 @@
 /**
- * The routes of keys and lists, which deal in bytes. As in Riak, a read gives a context in a header
- * and a write takes it back, and concurrent values are answered with 300. As in Garage's K2V, a
- * client that accepts JSON always gets the list of siblings.
+ * The HTTP routes of keys and lists, which deal in bytes. As in Riak, a read gives a context in a
+ * header and a write takes it back, and concurrent values are answered with 300. As in Garage's
+ * K2V, a client that accepts JSON always gets the list of siblings.
+ *
+ * The answer for a list reports the items that it cannot show, such as one that is too large, in a
+ * field `unreadable`. `omitsEmpty` leaves that field out if there are none.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -54,8 +57,10 @@ export async function putKey(call: Call): Promise<Reply> {
 
 export async function deleteKey(call: Call): Promise<Reply> {
   const key = keyOf(call)
+  // A delete needs the right to read too. Its answer tells whether the key had a value.
   mustGrantKey(call.login, key, 'write', 'read')
   const check = await checkOf(call, key)
+  // The app's model validates a delete as a write without a value.
   check?.({})
   const { existed, durable, context } = await call.peer.delete(
     key,
@@ -73,6 +78,8 @@ export function getList(call: Call): Promise<Reply> {
 
 export function followList(call: Call): Reply {
   const list = partBytes(call.target.name('list'))
+  // `eventsReply` checks the login's grant, at the start and again while the stream lasts. The last
+  // argument of `itemRow` marks an item without values as deleted.
   return eventsReply(call, {
     list,
     rowOf: item => itemRow(call, item, item.values.length === 0),

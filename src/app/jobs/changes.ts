@@ -130,7 +130,9 @@ export class Changes {
     const collection = model?.collections.get(nameOf(item))
 
     // A throw makes the event wait. After `waitMsMax`, an event that cannot be decoded is dropped,
-    // and one that merely exceeds the model is decoded as far as the model goes.
+    // and one that merely has a field or version unknown to this model is decoded as far as the
+    // model goes. `isUndeclared` says that the app has dropped the unknown field, so that no deploy
+    // will bring it, and the event does not wait.
     const mayWait = environment.wallMs() - event.at <= waitMsMax
     const lacksChunk = chunks.length <= keys.length
     if (collection?.options === undefined || lacksChunk) {

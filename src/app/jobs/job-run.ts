@@ -119,6 +119,7 @@ export async function runJob(
   const { group, stuck, environment } = dependencies
   const job = anyJson.decode(bytes) as StoredJob
   const leftMs = timeOf(item) - dependencies.nowMs()
+  // A job that was due when it was enqueued runs at once, even if the clock here is behind.
   if (job.isDue !== true && leftMs > 0) return leftMs
   const { timeoutMs = actionStepMsMax } = dependencies.jobs.get(nameOf(item)) ?? {}
   const proposer = new Proposer<RunState>(

@@ -72,9 +72,10 @@ export function unknownSchemaOf({
 }
 
 /**
- * The validation error of a write that breaks its collection's type, schema or size limit. An entry
- * that is malformed already may stay so in the fields that a write leaves alone, and may come back
- * so when its delete is undone.
+ * The validation error of a write that breaks its collection's type, schema or size limit. Only the
+ * faults that the write adds count. If an entry is malformed already, a write may leave the
+ * malformed fields as they are, and the undo of a delete may bring them back. `onOldIssue` is
+ * called if a value breaks the schema only by such earlier faults.
  */
 export function schemaErrorOf(write: WriteToValidate, onOldIssue?: () => void): string | undefined {
   const error = addedFaultOf(write, onOldIssue)
@@ -252,7 +253,8 @@ function deleteErrorOf(limited: LimitedWrite, value: unknown): string | undefine
 function tombstoneErrorOf(limited: LimitedWrite): string | undefined {
   const { write, limits, exists, isUnreadable, before } = limited
   const { effect } = write
-  // Clearing an unreadable entry counts as an edit for a role that may edit and not delete.
+  // The entry cannot be decoded, and the role may edit but not delete. It may remove the unreadable
+  // value all the same. The role's condition is asked as for an edit that changes nothing.
   if (isUnreadable && limits.edit !== undefined && !limits.delete)
     return askCondition(limited, before, before)
   // There is nothing to delete: somebody else has deleted the entry already, or the writer has
@@ -310,8 +312,9 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
   const { collection, effect } = write
   const { edit } = limits
   if (edit === undefined) return 'You may not change this entry.'
-  // A field that the type no longer has stays writable for the roles that could edit it. One that
-  // the model lists as `dropped` is so for everybody.
+  // An old tab may still write a field that the type no longer has. That is allowed for a role that
+  // could edit the field in an earlier model, which is one that `noEdit` does not list. If the
+  // model lists the field as `dropped`, every role that may edit may write it.
   const wasOpen = ({ noEdit }: EarlierField): boolean =>
     noEdit?.includes(limited.who.role ?? '') !== true
   const isDropped = (name: string): boolean =>

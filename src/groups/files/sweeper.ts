@@ -219,7 +219,8 @@ export class Sweeper {
     if (carryError !== undefined || failures.length > 0) throw carryError ?? failures[0]
     await onCarried(invite.relays)
     if (!this.#isTakeoverPending || swept.length === 0) return
-    // The takeover is complete, so the albums of the links that this device erases can go.
+    // The takeover is complete. `isErased` marks an earlier link whose mailbox this device erases,
+    // and the device now erases that link's albums too.
     for (const link of earlierLinks)
       if (link.isPending && link.isErased) await this.#erase(link.invite)
     await onTakenOver()

@@ -22,7 +22,10 @@ import { dayMs, type DailyLimits, type RelayContext } from './runtime/context.ts
 
 // The peers of one cluster find each other under a *topic*. On Cloudflare each topic has a Durable
 // Object of its own.
-/** No object sees all topics, so their number has no limit. */
+/**
+ * The limits of `workerRelay`. The number of topics has no limit here, because each topic has its
+ * own Durable Object, and no object can count them all.
+ */
 export type WorkerRelayLimits = Omit<RelayLimits, 'topicsMax' | 'addressTopicsMax'> &
   MailboxLimits &
   DailyLimits
@@ -38,10 +41,11 @@ export interface WorkerRelayOptions {
   /** The origins whose pages may use the relay. A program sends no origin, and is always served. @default all */
   readonly origins?: readonly string[] | undefined
   /**
-   * The limits of peers, of mailboxes and of a day that differ from their defaults. An approximate
-   * limit is counted in the memory of each *isolate*, one of the instances in which Cloudflare runs
-   * the Worker. It stops a page that loops, but it restarts with its isolate, and a client who
-   * reaches several isolates gets more.
+   * The limits that differ from their defaults: those of peers, those of mailboxes, and the daily
+   * ones. Some limits are described as *approximate*. Such a limit is counted in the memory of each
+   * *isolate*, one of the instances in which Cloudflare runs the Worker. It stops a page that
+   * loops. But the count restarts with its isolate, and a client who reaches several isolates gets
+   * the limit from each.
    * @default none
    */
   readonly limits?: { readonly [Name in keyof WorkerRelayLimits]?: number | undefined } | undefined

@@ -26,9 +26,9 @@ import type { LocalAccess } from '../../access/access.ts'
 
 /**
  * The functions that copy a database. They are shared with an app's continuous backup, and exist as
- * source text so that the app can run them in a child process. In its own process, the app could
- * lose the file locks that its SQLite holds. This command holds no such lock, so it evaluates the
- * text in its own process.
+ * source text so that the app can run them in a child process. The app needs that, because a
+ * process that closes a file loses its POSIX locks on that file, including those that its SQLite
+ * holds. This command is a separate process without such locks, so it evaluates the text directly.
  */
 const snapshot = runInThisContext(sqliteSnapshotSource) as SqliteSnapshot
 const busyMs = 30_000
@@ -57,7 +57,8 @@ export async function snapshotOf(
   try {
     const isCopied = await copyBetweenWrites(await realpath(file), copy, app)
     if (!isCopied) await snapshot.copyAsReader(file, copy, busyMs)
-    // A copy that was made without a lock includes the write-ahead log, if there was one.
+    // The database had no write-ahead log when `copyBetweenWrites` looked, but the app may have
+    // begun one just afterwards. That log was then copied too, and is folded into the copy.
     else if (existsSync(`${copy}-wal`)) checkpoint(copy)
   } catch (cause) {
     const message = `The database ${file} cannot be saved: ${reasonOf(cause)}. Let no transaction stay open.`

@@ -1,6 +1,9 @@
 /**
  * Parses and validates the rows below the header of a CSV file, for `dynamesh import`.
- * `header.isQuoted` is true for a file whose program has put its texts in quotes.
+ *
+ * `header.isQuoted` is true if the header begins with a quote. The file is then taken for the exact
+ * output of a program, and not for a spreadsheet that a person has edited. So spaces in its ids are
+ * kept, and its last row is not suspected of being a total.
  */
 import { CsvError, parse } from 'csv-parse'
 import { counted } from '../../../dynamo/core/text/counted.ts'
@@ -39,7 +42,7 @@ export async function* csvRows(chunks: AsyncIterable<string>, header: Header): A
       last = row
       yield row
     }
-  // Very short files, and those that a program has written with quotes, are not checked.
+  // The check for a row of totals is skipped for a quoted file, and for one of at most two rows.
   if (last !== undefined && count > 2 && !header.isQuoted) mustNotBeTotal(last)
 }
 
@@ -144,7 +147,7 @@ export function cellsByColumn(
 }
 
 function mustBeId(cell: string, column: string, isQuoted: boolean): void {
-  // Spaces count as an id only in a file whose program has put its texts in quotes.
+  // An id that has only spaces counts as missing, except in a quoted file.
   const isMissing = isQuoted ? cell === '' : !isFilled(cell)
   if (isMissing) throw bad(`the row has no id in the column ${quoted(column)}`)
   if (scientificNotation.test(cell))

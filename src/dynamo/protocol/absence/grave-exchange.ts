@@ -129,8 +129,9 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   }
 
   /**
-   * Fetches the graves of all partitions that have copies here. Owners that do not give them now
-   * send their hashes later.
+   * Fetches the graves of all partitions that have copies here. `rejoin.ts` calls it when this peer
+   * is back from a long absence, in which others may have deleted those keys. Owners that do not
+   * give their graves now send their hashes later.
    */
   *catchUp(): Task {
     const { routing, index } = this.dependencies

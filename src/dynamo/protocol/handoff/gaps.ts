@@ -13,7 +13,8 @@
  * exceptions.
  *
  * During a ring change there are two rings: the *serving* one, and the *next* one. A *durable* peer
- * is a server, and any other peer is called a *tab*.
+ * is a server, and any other peer is called a *tab*. A *closed tab* is one that is absent, and that
+ * this peer has stopped waiting for.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
@@ -49,8 +50,10 @@ export interface GapsDependencies {
 
 export class Gaps extends Machine<GapsDependencies> {
   /**
-   * For each partition with a gap, its sources. A source maps to true if it was an owner. A
-   * non-owner holds only what it took while an owner was unreachable.
+   * For each partition with a gap, its sources. A source maps to true if this peer knows from a
+   * ring that the source is or was an owner of the partition, like Ada, Ben and Cy. It maps to
+   * false if only another source's reply has named it, like Eve. Only the reply of a source that
+   * maps to true can show that the partition is handed over in full.
    */
   readonly #sourcesByPartition = new Map<number, Map<PeerId, boolean>>()
   /**
@@ -60,7 +63,8 @@ export class Gaps extends Machine<GapsDependencies> {
   readonly #handedOver = new Map<number, boolean>()
   /**
    * The partitions that were empty here when their gap began. Every copy that has arrived since was
-   * either sent by another owner, or written to the other owners too. So nothing is only here.
+   * either sent by another owner, or written to the other owners too. So this peer holds no copy of
+   * them that the others lack, which `gave` reports to `absence.heldBy`.
    */
   readonly #initiallyEmpty = new Set<number>()
   /**

@@ -28,8 +28,8 @@ const HEADER_BYTES = 1 + TIME_BYTES
 const PLACEHOLDER_VALUE = encodeNumber(0)
 
 /**
- * Cluster time of a record's newest tombstone, 0 where one of them has none; `undefined` while it
- * holds a value.
+ * The cluster time of a record's newest tombstone. It is 0 if any of its tombstones is undated, and
+ * `undefined` while the record holds a value.
  */
 export function deletedAtMs(record: StoredRecord): number | undefined {
   if (!isDeleted(record)) return undefined

@@ -5,9 +5,21 @@
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
  * into `wire.proto`.
  *
- * Some names differ from the usual term. A `sum` is an additive hash, a `turn`
- * is a sequence id, and a `Grave` is the record of a garbage-collected tombstone. In presence, a
- * `room` is a channel, a `Stay` is one participant's session, and `said` is its published state.
+ * Some names differ from the usual term. A `sum` is an additive hash, a `turn` is a sequence id,
+ * and a `Grave` is the record of a garbage-collected tombstone.
+ *
+ * In presence, a `room` is a channel, and a *visitor* is one of its participants. A `Stay` is one
+ * visitor's session, and `said` is its published state. The room lives on a *host*. Each other peer
+ * in the room is a *reader*, and has a *copy* of the room, which the host's batches bring from one
+ * version to the next. The host gives each visitor a short id, its *slot*, and sends the visitor's
+ * full name only to a reader that does not know the slot yet.
+ *
+ * A `SyncSource` lets full replicas decide who must download from whom. An *origin* names the data
+ * set that a replica holds. A replica that meets a larger one with another origin *awaits* that
+ * origin until it has downloaded the data.
+ *
+ * A `replicate` with `isOwn` says that its sender is the author of the write, and does not merely
+ * pass on what another peer wrote.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader, type Writer } from '../../core/bytes/codec.ts'

@@ -23,9 +23,9 @@ export function removing(person: string): Decide {
     // if Cy has linked a device. So it is looked up again.
     //
     // In format 1, nobody signs the claim that two keys are one person. So Cy can claim that her
-    // main id is Ada's, and `removed` is then Ada's own id. That is why the filter below always
-    // keeps `self`. Cy is removed all the same: the plan lists only main ids, so her false claim
-    // has left her without an entry in it.
+    // key is another key of Ada's. `removed` is then Ada's own id, and the filter below keeps
+    // `self` so that Ada does not remove herself. Cy still loses access. The plan lists only main
+    // ids, and Cy's key has stopped being one, so the plan gives that key no new link.
     const removed = directory.mainIdOf(person)
     if (plan.format === 1 && person === self)
       throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')
@@ -69,9 +69,10 @@ export function settingRole(person: string, role: Role): Decide {
 }
 
 /**
- * Finds the person's name, which the roster must carry if she becomes a viewer. Each device writes
- * its person's name into the group's data, once under each invite link. She may not have visited
- * under the current link, so the entries of all links are read.
+ * Finds the person's name. If she becomes a viewer, the roster must carry her name, because a
+ * viewer cannot write it into the group's data. Until then, each of her devices has written it
+ * there, once under each invite link. She may not have visited under the current link, so the
+ * entries of all links are read.
  */
 async function nameOf(id: string, { host, group }: ChangeContext): Promise<string | undefined> {
   const entries = await host.during(group.id, allEntries)

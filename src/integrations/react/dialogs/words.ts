@@ -162,7 +162,7 @@ const lockoutWords = (group: string, groups: string) => ({
   lockoutDisputed: 'There are several requests, so one may be a thief’s.',
   compareCode: 'Ask them in person or by a call whether their app shows this code:',
   isSameCode: 'The code is the same…',
-  /** The code follows the text. */
+  /** The dialog shows the lockout request's code after `text`. */
   askConfirmLockout: (name: string): Question => ({
     title: `Lock out the lost phone of ${name}?`,
     text: `Only the device with this code stays in the ${group}:`,

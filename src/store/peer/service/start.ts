@@ -67,7 +67,10 @@ import { noNetwork } from '../../engine/driver/no-network.ts'
 const indexWaitMs = 100
 
 interface StartContext {
-  /** The peer ran in another tab until now. Calls are waiting, so it waits for no other peer. */
+  /**
+   * True if the peer ran in another tab until now. The app's calls are waiting already, so the
+   * start does not wait for contact with other peers.
+   */
   readonly isTakeover?: boolean
   /** The id of the tab that runs the peer for all tabs. */
   readonly tabId?: string
@@ -191,6 +194,8 @@ async function startLifecycle(
   // The storage may have been lost and reopened meanwhile, so `started` may be another run now.
   const { refusal } = started.run.connectivity
   // The start fails only for a newcomer that was refused, and has neither unsent writes nor copies.
+  // The cause may be a mistyped cluster name. So `forgetCluster` unties the storage from this
+  // cluster, and the next start may name another.
   const isRefusedNewcomer = isNewcomer && refusal !== undefined
   if (
     !isRefusedNewcomer ||
@@ -270,7 +275,10 @@ interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly handover?: StartContext['handover']
 }
 
-/** Replaces `MemberCode` for a client. It encrypts no hello, since its cluster has no secret. */
+/**
+ * Replaces `MemberCode` for a client. A `helloSeal` encrypts the first message of a connection with
+ * the cluster's secret. A client's cluster has tickets and no secret, so a client needs none.
+ */
 const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal }
 
 function roleCodeOf(
@@ -360,7 +368,8 @@ async function startOn(
     abandon: call => protocol.abandon(call)
   })
   const cache = new CachedCopies(storage, platform.clock, cacheLimit(platform, options))
-  // A new peer should say how many keys it holds, but a large store is not waited for.
+  // The start waits up to `indexWaitMs` until the stored keys are counted, so that the app can ask
+  // for their number at once. A large storage takes longer, and is counted after the start.
   let hasIndexed = (): void => undefined
   const indexed = within(platform.clock, indexWaitMs, done => (hasIndexed = done))
   const report = (event: ProtocolEvent): void => {
@@ -518,8 +527,9 @@ function cutIfGated({ options, network }: Pick<Run, 'options' | 'network'>): voi
 }
 
 /**
- * A passive peer, which is read-only or has a frozen storage, gets a platform without a network,
- * and does not search the LAN.
+ * A *passive* peer gets a platform without a network, and does not search the LAN. A peer is
+ * passive if it is read-only or *frozen*. A frozen peer takes no writes, because its data is being
+ * copied out of its storage, as for a move to a new invite link.
  */
 function networkAccessOf(
   platform: PeerPlatform,

@@ -7,7 +7,9 @@
  * counts it, and her peer emits `key:changed` and `hint:stored`. When the write has been
  * acknowledged, the peer emits `hint:delivered`.
  *
- * In this file, a *name* is a key as a string (`toMapKey`).
+ * In the outbox's terms, an offline write is both *waiting*, which means not yet acknowledged, and
+ * *accepted*, which means that its failure can no longer be reported by rejecting the app's call.
+ * The peer's status calls such writes `Unsent`. A *name* is a key as a string (`toMapKey`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
@@ -19,14 +21,14 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 
 interface OfflineKey {
-  /**
-   * The key's latest offline write. The outbox calls a write *accepted* once the app relies on it.
-   */
+  /** The key's latest offline write. */
   readonly latest: OutboxEntry
   readonly partition: number
   /**
-   * True if this peer's replica seems to have no copy of the key, so that `status().keys` must
-   * count the key in addition. It is judged without reading the disk.
+   * True if this peer's replica seems to have no copy of the key. `status().keys` adds such keys to
+   * the replica's own count. It is a guess that needs no read of the disk: the writer has seen no
+   * earlier version of the key, or this peer is not an owner that has received the
+   * key's whole partition.
    */
   readonly isNew: boolean
 }
@@ -49,7 +51,7 @@ export class OfflineKeys implements Unsent {
 
   /**
    * Call when the outbox entries of this key may have changed. It updates the counts, and emits
-   * `hint:stored` when the key gets its first unsent write, and `hint:delivered` when it has none
+   * `hint:stored` when the key gets its first offline write, and `hint:delivered` when it has none
    * left.
    */
   update({ key, name }: Pick<OutboxEntry, 'key' | 'name'>): void {

@@ -77,6 +77,8 @@ export function passOnChange(peerId: PeerId, earlier: OutboxEntry, later: Outbox
   if (later.change === undefined || later.change.isCreation) return
   const change =
     earlier.change ?? (isFirstWrite(earlier) ? changeFrom([], peerId, earlier) : undefined)
+  // An unsent edit is kept whole. An acknowledged one is retained only in case of a restore, so the
+  // number of its changed elements and keys that are kept is bounded.
   const isUnsent = earlier.receipt === undefined
   if (change?.version === later.change.version)
     later.change = squashed(change, later.change, isUnsent ? Infinity : retainedChangeLeavesMax)
