@@ -7,7 +7,6 @@
  *   missing history records;
  * - the rows that *derived lists* (materialized views) have computed from it.
  */
-import { addressListOf } from '../../dynamo/core/move-traces.ts'
 import { logOf } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
@@ -26,27 +25,13 @@ import { stuckNameOf } from '../jobs/calls.ts'
 import { furtherKeysOf } from '../jobs/change-event.ts'
 import { digestOf, strandNamed, queueOf } from '../jobs/stored.ts'
 import { stuckList } from '../keys/action-keys.ts'
-import { lastWritesMs } from '../members/erasing.ts'
+import { lastWritesMs, type NamesUnder } from '../members/erasing.ts'
 import { forEachConcurrently, requestsAtOnce } from '../../store/support/semaphore.ts'
+import { eraseAddresses } from './forwarding-addresses.ts'
 
-/**
- * Deletes an entry together with its history and its shared text, as a data protection request
- * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
- * earlier changes that still wait, so remove its data from other services yourself. The files that
- * the entry refers to stay, so read it and its `conflicts` first, and delete them with
- * `mesh.files.delete`. If `eraseEntry` rejects, call it again. `peer` is that of the back end.
- *
- * As `collection`, pass the very list that has the entry, such as `team.visits.in('2027-03')`. The
- * call may take four seconds. The entry's rows in the lists of the option `derived` go too, and a
- * hook on such a list may still get the deleted row. If you call `derive` yourself, erase each row
- * as well. What an action, a hook or a job has copied into a plan or a step's result can stay for
- * 60 days.
- *
- * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
- *
- * @example await eraseEntry(peer, items, 'milk')
- */
-export async function eraseEntry(
+/** `eraseEntry`. Its entry point documents it, and supplies `namesUnder`, which lists the store. */
+export async function eraseEntryOn(
+  namesUnder: NamesUnder,
   peer: Peer,
   collection: { readonly list: string },
   id: string
@@ -57,6 +42,7 @@ export async function eraseEntry(
   // deletes as an erasure, so that they get none.
   await writingAs({ via: 'erasure' }, async () => {
     const { hadEvents } = await eraseOnce(peer, collection.list, id)
+    await eraseAddresses(namesUnder, peer, [collection.list, id])
     const derivedRows = async () =>
       (await deriveHooksOf(peer).rowsWithHistory?.([collection.list, id])) ?? []
     // A history record may still be written after that first pass: by a back end that had already
@@ -99,7 +85,6 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
   // it later, as an ordinary write, whose history record would have the value.
   if (siblings.length > 0) await peer.delete(key, context, write)
   await peer.deleteList(logOf(key), { w: write.w })
-  await eraseAddress(peer, list, id)
 
   const [collection = ''] = list.split(/[:/]/)
   // A *strand* is the part of the job queue that has the change events of one entry.
@@ -124,19 +109,6 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     await peer.delete(record.key, record.context, write)
   })
   return { hadEvents }
-}
-
-/** Deletes the *forwarding address* that says where the entry of this id was moved to, if any. */
-async function eraseAddress(peer: Peer, list: string, id: string): Promise<void> {
-  const { read, write } = majorityOf(peer)
-  const key = [addressListOf(list), id] as const
-  try {
-    const { values, context } = await peer.get(key, read)
-    if (values.length > 0) await peer.delete(key, context, write)
-  } catch (error) {
-    // An address whose key is too long has never been written.
-    if (!hasCode(error, /^ERR_KEY_/)) throw error
-  }
 }
 
 async function forEachIn(

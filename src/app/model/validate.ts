@@ -127,13 +127,13 @@ function newIssueMessageOf(
 }
 
 /**
- * The error for a forbidden add. If Ben edits a job offline while Ada deletes it, his write arrives
- * as an add, which needs its own explanation.
+ * The error for a forbidden add. If Ben edits a job offline while Ada deletes or moves it, his write
+ * arrives as an add, which needs its own explanation.
  */
 const addForbiddenError = ({ before }: WriteToValidate): string =>
   before.length === 0
     ? 'You may not add an entry here.'
-    : 'This entry has been deleted, and you may not add it again.'
+    : `This entry has been ${before.some(({ isMove }) => isMove) ? 'moved' : 'deleted'}, and you may not add it again.`
 
 /**
  * Returns the first field outside `fields` that the write changes. It compares with `defaults` if

@@ -12,10 +12,9 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { documentOf } from '../../dynamo/core/document-log.ts'
 import { entryOfWrite } from '../../dynamo/core/log-keys.ts'
 import { forwardingPlacesMax, keyBytesMax, reasonLengthMax } from '../../dynamo/core/limits.ts'
-import { isAddressList, moveTombstone } from '../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../dynamo/core/move-traces.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { isBeginning } from '../../dynamo/core/versions/overdue.ts'
-import { maximalSiblings, recordExpiryMs, type Sibling } from '../../dynamo/core/versions/record.ts'
+import { recordExpiryMs } from '../../dynamo/core/versions/record.ts'
 import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
 import { changeOf } from '../../store/peer/collections/write-effect.ts'
 import { authorSuffixOf } from '../../store/support/own-id.ts'
@@ -127,8 +126,8 @@ function verdictOf(
   if (roles === undefined)
     return needsLaterModel(checked, "The server's model does not let your role write here.")
   if (isAddressList(toMapKey(list))) return rejected(faultOfAddress(collection, checked, roles))
-  const fault = faultOfKey(collection, checked) ?? faultOfLateEdit(checked)
-  return rejected(fault) ?? verdictOnEntry(collection, checked, roles, memory)
+  const keyFault = faultOfKey(collection, checked)
+  return rejected(keyFault) ?? verdictOnEntry(collection, checked, roles, memory)
 }
 
 /**
@@ -146,33 +145,6 @@ function faultOfAddress(
   const isAddress =
     value === undefined || (expiresAtMs !== undefined && value.length <= addressBytesMax)
   return isAddress ? undefined : 'The value is no forwarding address.'
-}
-
-/**
- * Refuses an edit of an entry that has been moved to a list of other users. Ben edits a job
- * offline, while Ada moves it to another team. His write would revive the job here, so it would be
- * in both teams. Such a move leaves a tombstone in the old list, which is marked by the special
- * expiry `moveTombstone.closed`.
- */
-function faultOfLateEdit({ after, written }: CheckedWrite): string | undefined {
-  const own = after.siblings.find(({ request }) => request === written.request)
-  if (own?.value === undefined) return undefined
-  // Each sibling lists the writes that it supersedes. Ben's edit and the move's tombstone both
-  // supersede the job as it was before the move, so their lists share a write. A new entry under
-  // the same id shares none, and is allowed. A list may also have a marker with the entry's
-  // creation time (`isBeginning`), which is no write, and so is skipped.
-  const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
-    superseded.some(
-      moved =>
-        !isBeginning(moved) && own.superseded.some(({ request }) => request === moved.request)
-    )
-  const isLate = maximalSiblings(after).some(
-    each =>
-      each.value === undefined &&
-      each.expiresAtMs === moveTombstone.closed &&
-      hasTakenThisEntry(each)
-  )
-  return isLate ? 'This entry has been moved, and your change cannot follow it.' : undefined
 }
 
 /**

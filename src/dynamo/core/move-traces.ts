@@ -1,30 +1,82 @@
 /**
- * What a move leaves at its source, so that a concurrent edit can follow the entry
- * (`store/peer/collections/README.md`). There are two traces, and both last `moveFollowedMs`:
+ * The two *traces* that a move leaves at its source, by which a concurrent edit can follow the
+ * entry (`store/peer/collections/README.md`). Both last `moveFollowedMs`.
  *
- * - The tombstone says that it is that of a move. It has no payload, so it says that by an expiry
- *   that no write can name. A peer that does not know this sees the delete of an expired value.
+ * - The tombstone is marked as that of a move. It has no payload, so the mark is an expiry that no
+ *   write can name. A peer of 0.10.0 sees the delete of an expired value.
  * - The *forwarding address* says where the entry went. It has the entry's id, in a list that is
  *   named after the entry's list, so a grant for the entry covers it too.
  */
+import { toMapKey } from './bytes/bytes.ts'
+import { encodeUtf8 } from './bytes/codec.ts'
+import { forwardingPlacesMax, keyBytesMax } from './limits.ts'
+import { itemKey, partsOf } from './ring/two-part-key.ts'
+import { isBeginning } from './versions/overdue.ts'
+import type { Sibling } from './versions/record.ts'
 
-/** The `expiresAtMs` of a move's tombstone. */
+/** The marks of a move's tombstone, which it has as its `expiresAtMs`. */
 export const moveTombstone = {
-  /** Edits follow the entry. */
+  /** The entry is of a data type, and edits follow it. */
   followed: 1,
-  /** The entry has gone to other users, such as another team, and has left no address. */
-  closed: 2
+  /** The entry has gone to other users or into another shape, so a server refuses late edits. */
+  closed: 2,
+  /** The entry is the value of a codec, and edits follow it. */
+  ofCodec: 3
 } as const
 
 export function isMoveTombstone({
   value,
-  expiresAtMs
+  expiresAtMs = 0
 }: {
   readonly value: unknown
   readonly expiresAtMs?: number | undefined
 }): boolean {
-  const isKind = expiresAtMs === moveTombstone.followed || expiresAtMs === moveTombstone.closed
-  return isKind && value === undefined
+  const isMark = expiresAtMs >= moveTombstone.followed && expiresAtMs <= moveTombstone.ofCodec
+  return isMark && value === undefined
+}
+
+/**
+ * Returns the tombstone among `siblings` of a move that `edit` has missed. Ada's move and Ben's edit
+ * supersede a common write, the entry that both have read. If Ben has created a new entry under the
+ * same id, they have no such write.
+ */
+export function moveMissedBy(edit: Sibling, siblings: readonly Sibling[]): Sibling | undefined {
+  if (edit.value === undefined) return undefined
+  const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
+    superseded.some(
+      moved =>
+        !isBeginning(moved) && edit.superseded.some(({ request }) => request === moved.request)
+    )
+  return siblings.find(each => isMoveTombstone(each) && hasTakenThisEntry(each))
+}
+
+/**
+ * Like {@link moveMissedBy}, but only for the move of a codec's value. Whatever was stored under the
+ * key before that move was a sibling of the entry, so it has missed the move too.
+ */
+export function codecMoveMissedBy(
+  edit: Sibling,
+  siblings: readonly Sibling[]
+): Sibling | undefined {
+  const marked = siblings.filter(({ expiresAtMs }) => expiresAtMs === moveTombstone.ofCodec)
+  const cameAfterEdit = ({ dot, value }: Sibling): boolean =>
+    value === undefined && dot.actor === edit.dot.actor && dot.counter > edit.dot.counter
+  return moveMissedBy(edit, marked) ?? (edit.value && marked.find(cameAfterEdit))
+}
+
+/** The place of an entry. */
+export type EntryPath = readonly [list: string, id: string]
+
+export function isEntryPath(given: unknown): given is EntryPath {
+  return Array.isArray(given) && given.length === 2 && given.every(part => typeof part === 'string')
+}
+
+/** The key of an entry, or `undefined` if the path is no valid key of two parts. */
+export function keyAt([list, id]: EntryPath): Uint8Array | undefined {
+  const [listBytes, idBytes] = [encodeUtf8(list), encodeUtf8(id)]
+  if (list === '' || id === '' || listBytes.length + idBytes.length > keyBytesMax) return undefined
+  const key = itemKey(listBytes, idBytes)
+  return key.length <= keyBytesMax ? key : undefined
 }
 
 /** In a scope, a backslash only escapes itself or a colon. So `in()` never gives such a name. */
@@ -34,3 +86,28 @@ const addressesSuffix = String.raw`:\@moved.1`
 export const addressListOf = (list: string): string => list + addressesSuffix
 
 export const isAddressList = (list: string): boolean => list.endsWith(addressesSuffix)
+
+export const isAddressKey = (key: Uint8Array): boolean =>
+  isAddressList(toMapKey(partsOf(key)?.[0] ?? key))
+
+/**
+ * Reads the siblings of a forwarding address. Returns `first`, and then the places to which entries
+ * of that id have moved, the latest first. They are only hints, because anybody who may write the
+ * entry may write its address too. A malformed sibling is ignored.
+ */
+export function placesIn(
+  siblings: readonly { readonly text: string | undefined; readonly hybridTime: number }[],
+  ...first: readonly EntryPath[]
+): readonly EntryPath[] {
+  const named = siblings
+    .toSorted((a, b) => b.hybridTime - a.hybridTime)
+    .flatMap(({ text }) => {
+      try {
+        return (JSON.parse(text ?? '') as readonly unknown[]).filter(isEntryPath)
+      } catch {
+        return []
+      }
+    })
+  const distinct = new Map([...first, ...named].map(place => [JSON.stringify(place), place]))
+  return [...distinct.values()].slice(0, forwardingPlacesMax)
+}

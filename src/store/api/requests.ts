@@ -139,8 +139,10 @@ export interface SiblingInfo {
   readonly hybridTime: number
   /** When it expires, in milliseconds since 1970. A delete has it if an expiry caused it. */
   readonly expiresAt: number | undefined
-  /** True for the delete with which `moveEntry` has taken an entry of a data type away. */
+  /** True for the delete with which `moveEntry` has taken an entry away. */
   readonly isMove?: true
+  /** True for an edit of a codec's value that has missed such a move, and has yet to follow it. */
+  readonly hasMissedMove?: true
   /**
    * The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own
    * writes.

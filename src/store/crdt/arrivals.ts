@@ -1,16 +1,18 @@
 /**
- * The annotation on an entry's moves. It has up to two values, and a merge keeps the latest of each:
+ * Reads and writes what an entry of a data type remembers of its moves. That is a metadata node of
+ * its CRDT state, the *store*. The node has up to two values, and a merge keeps the latest of each:
  *
  * - The *arrival* is the entry's last move. If the entry is in two places, it belongs in the one
- *   with the later arrival. A move is dated after the arrival that it has seen.
+ *   with the later arrival. A move is dated after the arrival that it has seen, so Ben's move comes
+ *   after Ada's even if her clock was ahead.
  * - The *missed move* says that an edit has met the tombstone of a move. Ben's next edit supersedes
  *   that tombstone, and readers must still know that his entry may belong elsewhere.
  *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes.
  */
+import { isEntryPath, type EntryPath } from '../../dynamo/core/move-traces.ts'
 import type { Dotted } from '../api/data-types.ts'
-import { isEntryPath, type EntryPath } from '../support/forwarding-address.ts'
 import {
   byTime,
   childOf,
@@ -25,8 +27,11 @@ import {
 } from './dot-store.ts'
 import { hashOf } from './upgrades.ts'
 
+/** The two values are told apart by these names, in the place of their actors. */
 const arrivalActor = '>'
 const missedActor = '<'
+/** An edit of a field whose version is forgotten does not follow the entry. */
+const leftOutMax = 32
 
 export interface Arrival {
   readonly timeMs: number
@@ -34,6 +39,17 @@ export interface Arrival {
   readonly origin: string
   /** The key that it has come from, if its readers may know that. */
   readonly from: EntryPath | undefined
+  /** The versions of the fields that its moves have left out (`left-out-fields.ts`). */
+  readonly leftOut: readonly string[]
+}
+
+interface Move {
+  readonly from: EntryPath
+  readonly to: EntryPath
+  /** Without it, the arrival has only hashes of the two keys. */
+  readonly namesSource: boolean
+  readonly wallMs: number
+  readonly leftOut?: readonly string[]
 }
 
 const valueOf = ({ root }: DotStore, actor: string): Dotted | undefined =>
@@ -48,19 +64,27 @@ export function arrivalOf(store: DotStore): Arrival | undefined {
   const value = valueOf(store, arrivalActor)
   const json = value && parsed(value[JSON_TEXT])
   if (value === undefined || !Array.isArray(json)) return undefined
-  const [origin, , from] = json as readonly unknown[]
-  return { timeMs: value[TIME], origin: String(origin), from: isEntryPath(from) ? from : undefined }
+  const [origin, , from, ...leftOut] = json as readonly unknown[]
+  return {
+    timeMs: value[TIME],
+    origin: String(origin),
+    from: isEntryPath(from) ? from : undefined,
+    leftOut: leftOut.map(String)
+  }
 }
 
-/** The store after a move. Without `namesSource`, it has only hashes of the two keys. */
-export function withArrival(
-  store: DotStore,
-  move: { from: EntryPath; to: EntryPath; namesSource: boolean; wallMs: number }
-): DotStore {
+/** The store after a move. */
+export function withArrival(store: DotStore, move: Move): DotStore {
   const { from, to, namesSource, wallMs } = move
-  const origin = arrivalOf(store)?.origin ?? shortHashOf(from)
+  const last = arrivalOf(store)
+  const origin = last?.origin ?? shortHashOf(from)
+  const leftOut = [...new Set([...(move.leftOut ?? []), ...(last?.leftOut ?? [])])]
+  const optional =
+    namesSource || leftOut.length > 0
+      ? [namesSource ? from : null, ...leftOut.slice(0, leftOutMax)]
+      : []
   // The hash of the destination orders two moves of the same millisecond.
-  const json = JSON.stringify([origin, shortHashOf(to), ...(namesSource ? [from] : [])])
+  const json = JSON.stringify([origin, shortHashOf(to), ...optional])
   const timeMs = timeAfter(valueOf(store, arrivalActor), Math.floor(wallMs))
   return withValues(store, [[arrivalActor, 0, timeMs, json]])
 }
@@ -74,7 +98,7 @@ export function byArrival(one: DotStore, other: DotStore): number {
 export const missedMoveMsOf = (store: DotStore): number | undefined =>
   valueOf(store, missedActor)?.[TIME]
 
-/** The store that has missed a move of this time, or none. */
+/** Notes that the store has missed the move of this time. `undefined` removes that note. */
 export function withMissedMove(store: DotStore, timeMs: number | undefined): DotStore {
   if (missedMoveMsOf(store) === timeMs) return store
   const others = childOf(store.root, MOVES_NODE).values.filter(([actor]) => actor !== missedActor)

@@ -1,6 +1,10 @@
 /**
  * Tells two replicas of one entry from two entries that have had the same key, as "table 7" has one
  * guest after another. Replicas go back to a common write.
+ *
+ * A *store* is the CRDT state of an entry (`dot-store.ts`). Counters, sets and maps name their writes
+ * in its version vector. A record that has only registers has no such names. Its writes are known
+ * by the *runs* in their stamps (`stamps.ts`), or by their times if they have no stamps.
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
@@ -10,6 +14,7 @@ import { runsOf, shareRun, unstampedTimeOf } from './stamps.ts'
 /** The values of one register in each of two stores. */
 type Pair = readonly [readonly Dotted[], readonly Dotted[]]
 
+/** The actors of devices that have edited the entry. Those of upgrades and moves do not count. */
 function editorsOf({ seen }: DotStore): readonly string[] {
   return [...seen].flatMap(([actor, counter]) => (counter > 0 && originOf(actor) ? [actor] : []))
 }
@@ -32,13 +37,14 @@ export function areOneEntry([first, ...others]: readonly DotStore[]): boolean {
   return others.every(isReplica)
 }
 
+/** True if `other` has a write that `one` goes back to. */
 export function shareHistory(one: DotStore, other: DotStore): boolean {
   const editors = editorsOf(one)
   if (editors.length > 0) return editors.some(actor => (other.seen.get(actor) ?? 0) > 0)
-  // A record of registers has no dots. An unstamped write is known only by its time, which two
-  // entries of one batch have in common, so their values of that time must agree too.
   const pairs = registersOf(one.root, other.root)
   if (pairs.some(pair => shareRun(...pair))) return true
+  // An unstamped write is known only by its time. If Ada has added "Milk" and "Tea" in one batch,
+  // both have the same time, so their values of that time must agree too.
   return pairs.some(shareUnstampedTime) && !pairs.some(differAtOneTime)
 }
 
@@ -50,7 +56,7 @@ function registersOf(one: DotNode, other: DotNode): readonly Pair[] {
   })
 }
 
-/** The time 1 is that of a field which an upgrade has filled. */
+/** The time 1 does not count, because each field that an upgrade has filled has it. */
 function shareUnstampedTime([ours, theirs]: Pair): boolean {
   return unstampedTimeOf(ours) > 1 && unstampedTimeOf(ours) === unstampedTimeOf(theirs)
 }

@@ -6,8 +6,9 @@
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes.
  *
- * An *actor* is the name under which edits are made, and `seen` is the store's version vector. A
- * *route* is the pair of keys of a move.
+ * A *store* is that state. An *actor* is the name under which edits are made, and `seen` is the
+ * store's version vector. A *route* is the pair of keys of a move. An *annotation* is a metadata
+ * node, which callers never see.
  */
 import type { DataType, DotNode } from '../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
@@ -29,6 +30,7 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { edited } from './edit.ts'
+import { isContent, withoutLeftOut } from './left-out-fields.ts'
 import { isFieldOrKey } from './moves.ts'
 import { withoutSnapshots } from './snapshots.ts'
 import { shareHistory } from './common-history.ts'
@@ -101,16 +103,15 @@ export function areReplicas(source: DotStore, occupant: DotStore, { from, to }: 
 export function haveSameContent(one: DotStore, other: DotStore): boolean {
   const contentOf = ({ root }: DotStore): unknown =>
     plainOf(
-      withEachChild(root, (child, name) =>
-        /^[.=#+/]/.test(name) ? withoutSnapshots(child) : emptyNode
-      )
+      withEachChild(root, (child, name) => (isContent(name) ? withoutSnapshots(child) : emptyNode))
     )
   return isSameJson(contentOf(one), contentOf(other))
 }
 
 /**
  * The store for another collection, which has the type `to` and this `version`. The annotations on
- * the original and on requests stay behind, because they can quote a field that is left out.
+ * requests and on the entry before its upgrade stay behind, because they can quote a field that is
+ * left out.
  */
 export function converted(store: DotStore, from: Type, to: Type, version: number): DotStore {
   const isRenumbered = version !== store.version
@@ -129,19 +130,4 @@ export function converted(store: DotStore, from: Type, to: Type, version: number
   // would be taken for upgrades that release 0.1.0 has stored (`withUpgradesRecognised`).
   if (isRenumbered) for (const actor of upgradersOf(store).keys()) seen.set(actor, 2)
   return { version, seen, root }
-}
-
-/** Drops what `from` reads and `to` does not. What `from` does not know stays. */
-function withoutLeftOut(node: DotNode, from: Type, to: Type | undefined): DotNode {
-  // Only records and maps have `typeAt`.
-  const isLeaf = from.typeAt === undefined
-  if (to === undefined || isLeaf !== (to.typeAt === undefined)) return emptyNode
-  if (isLeaf)
-    return from.needsDots === to.needsDots && isSameJson(from.read(node), to.read(node))
-      ? node
-      : emptyNode
-  return withEachChild(withoutSnapshots(node), (child, name) => {
-    const inner = from.typeAt?.(name)
-    return inner === undefined ? child : withoutLeftOut(child, inner, to.typeAt?.(name))
-  })
 }

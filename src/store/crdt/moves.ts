@@ -1,9 +1,12 @@
 /**
- * Keeps the hidden CRDT state of a value that an app moves without `moveEntry` (`moved-store.ts`),
- * or puts back. Here a *move* is a put and a delete of the same value under the
- * same id or map key, by one page, in either order. The put has only the plain value, so the page
- * adds the per-actor counts of its counters (`known-counts.ts`), and the fields of other schema
- * versions (`unknown-fields.ts`).
+ * The common parts of moves that an app makes by hand, and of undone deletes. For `moveEntry`, see
+ * `moved-store.ts`.
+ *
+ * Ada's page puts the milk into "bought", and deletes it from "open". Here that is a *move*: a put
+ * and a delete of the same value under the same id or map key, by one page, in either order. The put
+ * has only the plain value, and lacks the entry's hidden CRDT state. So the page adds the per-actor
+ * counts of its counters (`known-counts.ts`), and the fields of other schema versions
+ * (`unknown-fields.ts`). It remembers both by the *address* of their node.
  *
  * A put that comes before its delete cannot be told from a new value, so nothing is added to it.
  * The delete then causes an *amendment*: a follow-up write that adds the hidden state to the new
@@ -48,6 +51,7 @@ export interface NodeAddress {
   readonly home: string
 }
 
+/** A change of one node, which adds hidden state to a value that has been put already. */
 export interface Amendment {
   readonly place: NodeAddress
   /** The version that the entry must have at least. */
@@ -65,7 +69,7 @@ export function topOf({ list, id }: EntryContext): NodeAddress {
   return { list, id, path, names: [], key: id, field: '', keyEdits: [], home: '' }
 }
 
-/** The address of the child `name`. `isEntry` means that the child is a key of a map. */
+/** The address of the child `name`, which is a field of a record or a key of a map (`isEntry`). */
 export function below(place: NodeAddress, name: string, node: DotNode): NodeAddress {
   const step = `${name.length} ${name}`
   const path = place.path + step
@@ -75,6 +79,7 @@ export function below(place: NodeAddress, name: string, node: DotNode): NodeAddr
     : { ...place, path, names, field: name, home: place.home + step }
 }
 
+/** The name of a list without its scopes: "jobs" for "jobs:firm:open". */
 export function collectionOf({ list }: Pick<NodeAddress, 'list'>): string | undefined {
   return list.split(':')[0]
 }

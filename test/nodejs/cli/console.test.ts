@@ -8,7 +8,7 @@ import { pageServer } from '../../../src/cli/dev/demo/page-server.ts'
 import { requireToken } from '../../../src/cli/console/bearer-token.ts'
 import { listedIn } from '../../../src/cli/data/model/declarations.ts'
 import { Model } from '../../../src/cli/data/model/model.ts'
-import { number, record } from '../../../src/entry/public.ts'
+import { moveEntry, number, record } from '../../../src/entry/public.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
 import { defineModel, historyOf } from '../../../src/entry/teams.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
@@ -195,4 +195,13 @@ test('a row marks an entry with a conflict, and its sheet has the value, the wri
   expect(conflicts).toEqual([{ field: 'euros', text: '8', writer: peer.peerId, atMs }])
   await ask('edit', { key, before: typed?.value, after: { ...paint, euros: 8 } })
   expect((await open('paint')).conflicts).toEqual([])
+})
+
+test("a move's forwarding address is neither a list of the app nor a search result", async () => {
+  const { expenses, ask } = await openConsole()
+  await moveEntry(expenses, 'paint', { to: expenses.in('paid') })
+  const { lists } = await ask('overview', {})
+  expect(lists.filter(name => name.startsWith('expenses'))).toEqual([`${list}:paid`])
+  const { rows } = await ask('find', { id: 'paint', showsInternal: false })
+  expect(rows.map(row => row.list)).toEqual([`${list}:paid`])
 })

@@ -1,16 +1,20 @@
 /** Under a model, an edit follows its entry within the team, and is refused between teams. */
 import { expect, test } from 'vitest'
 import { addressListOf } from '../../../src/dynamo/core/move-traces.ts'
-import { counter, moveEntry, record, text } from '../../../src/entry/public.ts'
+import { counter, moveEntry, readableValues, record, text } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 import { checkedFirm } from './checked-firm.ts'
 
 const of = record({ notes: text(), visits: counter() })
 const job = { notes: 'Boiler', visits: 1 }
+const isNotBilled = ({ before }: { before: typeof job | undefined }) =>
+  before?.notes !== 'Billed' || 'The job has been billed.'
 const roles = {
   boss: { jobs: 'write', members: 'manage' },
   technician: { jobs: { add: true, edit: true, delete: true } },
-  apprentice: { jobs: { add: true, edit: true } }
+  apprentice: { jobs: { add: true, edit: true } },
+  helper: { jobs: { edit: true } },
+  contractor: { jobs: { add: true, edit: true, delete: true, if: isNotBilled } }
 } as const
 const model = defineModel({ collections: { jobs: { of } }, roles })
 
@@ -23,19 +27,46 @@ async function withJob(role: keyof typeof roles) {
   return { ...firm, ada, ben, visit: () => ben.edit(old => ({ visits: old.visits + 1 })) }
 }
 
-test.each(['technician', 'apprentice'] as const)('the edit of a(n) %s follows', async role => {
-  const { cluster, office, ada, ben, visit } = await withJob(role)
+test.each(['technician', 'apprentice', 'contractor'] as const)(
+  'the edit of a(n) %s follows',
+  async role => {
+    const { cluster, office, ada, ben, visit } = await withJob(role)
+    await ben.offline(async () => {
+      await visit()
+      await ada.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
+    })
+    // An apprentice may not delete, so the source goes when somebody who may has read it.
+    await ada.read()
+    await cluster.run(5000)
+    expect(await office.read()).toBeUndefined()
+    const { value } = await office.ask(jobs => jobs.in('done').get('1'))
+    expect(value).toEqual({ ...job, visits: 2 })
+    expect(await ben.unsent()).not.toContain('refused')
+  }
+)
+
+// A helper's edit would add the job at its source, and he could not delete it there.
+test.each([
+  ['helper', 'Boiler', 'This entry has been moved, and you may not add it again.'],
+  ['contractor', 'Billed', 'The job has been billed.']
+] as const)('the edit of a %s is handed back', async (role, notes, reason) => {
+  const { office, ada, ben, visit } = await withJob(role)
+  const refused = await ben.ask(async (_, peer) => peer.refused())
+  refused.subscribe(() => undefined)
   await ben.offline(async () => {
     await visit()
-    await ada.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
+    await ada.ask(jobs =>
+      moveEntry(jobs, '1', { to: jobs.in('done'), change: old => ({ ...old, notes }) })
+    )
   })
-  // An apprentice may not delete, so the source goes when somebody who may has read it.
-  await ada.read()
-  await cluster.run(5000)
   expect(await office.read()).toBeUndefined()
-  const { value } = await office.ask(jobs => jobs.in('done').get('1'))
-  expect(value).toEqual({ ...job, visits: 2 })
-  expect(await ben.unsent()).not.toContain('refused')
+  expect((await office.ask(jobs => jobs.in('done').get('1'))).value).toEqual({ ...job, notes })
+  expect(refused.snapshot().map(({ error }) => error.message)).toEqual([
+    expect.stringContaining(reason)
+  ])
+  expect(readableValues(refused.snapshot()[0]?.values ?? [])).toMatchObject([
+    { value: { ...job, visits: 2 } }
+  ])
 })
 
 test('an edit of a job that has gone to another team is refused, and a new job is not', async () => {

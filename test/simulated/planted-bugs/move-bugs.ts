@@ -2,13 +2,12 @@
 import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/store/collections/edits-beside-moves.test.ts'
-const reunion = 'store/peer/collections/reunion.ts'
 
 export const moveBugs: readonly PlantedBug[] = [
   {
     name: 'stray-goes-without-its-edit',
     breaks: 'an edit beside a move is deleted before the moved entry has it',
-    file: reunion,
+    file: 'store/peer/collections/data-type-repairs.ts',
     find: 'haveSameContent(mergedWith([each]), home.store)',
     replace: 'haveSameContent(mergedWith([each]), mergedWith([each]))',
     foundBy: 'simulated/store/collections/move-histories.test.ts'
@@ -16,7 +15,7 @@ export const moveBugs: readonly PlantedBug[] = [
   {
     name: 'stray-borrows-rights',
     breaks: "a reader forwards another user's edit to a list that its writer may not write",
-    file: reunion,
+    file: 'store/peer/collections/repair.ts',
     find: 'authorities.length === 0',
     replace: 'authorities.length >= 0',
     foundBy

@@ -171,7 +171,7 @@ export const editedEntriesMax = 10_000
  * How long an edit follows a moved entry, in milliseconds. An edit that arrives later brings the
  * entry back at its source.
  */
-export const moveFollowedMs: number = 30 * 24 * 3_600_000
+export const moveFollowedMs: number = 90 * 24 * 3_600_000
 /** Moves from one id whose destinations are remembered. An edit follows no earlier one. */
 export const forwardingPlacesMax = 16
 /**

@@ -13,6 +13,9 @@
  *
  * The change event of Ben's write must not attribute Ada's edit to him either, so that read is also
  * made for a change event. If the read fails, the write goes on without it.
+ *
+ * With or without a validator, a client's edit is refused if its entry has moved to where the edit
+ * cannot follow (`late-edits.ts`).
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -34,6 +37,7 @@ import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
+import { lateEditVerdict, moveUndoneBy, verdictAtDestination, type LateEdit } from './late-edits.ts'
 import type { OpenReads } from './open-reads.ts'
 import type { OpenPutsDependencies } from './open-puts.ts'
 import type { PutAnswer } from './put-coordinator.ts'
@@ -52,6 +56,8 @@ interface ClientPut {
   /** Records the write for a history or a hook, if its key has one. */
   readonly capture: WriteCapture | undefined
   readonly hasReadForCapture?: true
+  /** True once it is known that the write may follow its moved entry. */
+  readonly followsMove?: true
   readonly deadlineMs: number
   readonly reply: (answer: PutAnswer) => void
 }
@@ -69,6 +75,8 @@ interface Attempt {
   ownersToRead: number
   /** True if the write was stopped because its change event needs a read first. */
   needsReadForCapture: boolean
+  /** Set if the write was stopped because it has missed a move, whose destination must be read. */
+  lateEdit?: LateEdit
   /** The write as the capture sees it. */
   accepted?: AcceptedWrite
 }
@@ -106,7 +114,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // validator cannot check such a write, so it tells the client to try again later.
     if (validator === undefined && grants !== undefined && hasLabels(grants))
       reply(this.#answerOf(noValidatorVerdict))
-    else if (validator !== undefined || capture !== undefined) {
+    else if (grants !== undefined || capture !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
       this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, noRead)
     } else this.dependencies.coordinator.start(client, put, reply)
@@ -175,13 +183,20 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
         rewritable: companionKey => this.dependencies.operations.rewritable(companionKey)
       }
     }
-    // Then the validator.
-    if (validator === undefined || grants === undefined) return true
+    // Then a missed move, and the validator.
+    if (grants === undefined) return true
+    const move = moveUndoneBy(before, delta)
+    if (move === 'open' && call.followsMove !== true) {
+      attempt.lateEdit = { key, client, grants, written, validator }
+      return false
+    }
     // `mayLag` is true if only the local copy was seen, and other owners may have more. The lines
     // after the validator's call decide how wide a read must be before a refusal counts.
     const mayLag = read === noRead && !isAlone
+    if (move === 'closed') attempt.verdict = lateEditVerdict
+    else if (validator === undefined) return true
     // Large values have rows of their own, and only a read brings them.
-    if (!isWhole(before)) attempt.verdict = noQuorumVerdict
+    else if (!isWhole(before)) attempt.verdict = noQuorumVerdict
     else {
       const ageMs = put.madeAtMs === 0 ? 0 : Math.max(wallMs - put.madeAtMs, 0)
       const after = mergeRecords(before, delta)
@@ -198,6 +213,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // The status `rejected` means that `#admits` has returned false.
     if (answer.status !== 'rejected') return reply(answer)
     if (attempt.needsReadForCapture) return this.#readForCapture(call, this.#quorumOf(owners))
+    if (attempt.lateEdit !== undefined) return this.#askDestination(call, read, attempt.lateEdit)
     // A retry of a put may be rejected although the write is fine, so its client is told to try
     // again later. There are two such cases. If there is no verdict, this put was joined to an
     // earlier attempt that was still under way here, and the rejection is that attempt's. If the
@@ -227,6 +243,25 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
           return call.reply({ ...nothingWritten, status: 'not-owner' })
         const read = outcome.status === 'ok' ? { record: outcome.record, owners } : noRead
         this.#coordinate({ ...call, hasReadForCapture: true }, read)
+      }
+    )
+  }
+
+  #askDestination(call: ClientPut, read: Read, lateEdit: LateEdit): void {
+    const { reads, routing } = this.dependencies
+    verdictAtDestination(
+      lateEdit,
+      (key, done) => {
+        const r = this.#quorumOf(ownersOf(routing, key))
+        const timeoutMs = Math.ceil(this.#leftMs(call) / 4)
+        reads.get({ key, r, sloppy: false, timeoutMs }, ({ status, record }) =>
+          done(status === 'ok' && !routing.isClosed() ? record : undefined)
+        )
+      },
+      verdict => {
+        if (routing.isClosed()) call.reply({ ...nothingWritten, status: 'not-owner' })
+        else if (verdict === undefined) this.#coordinate({ ...call, followsMove: true }, read)
+        else call.reply(this.#answerOf(verdict))
       }
     )
   }

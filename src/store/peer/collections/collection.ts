@@ -79,6 +79,8 @@ import type { EngineLink } from '../service/engine-link.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
 type Key = ReturnType<typeof entryKey>
+/** A collection's checked options. */
+export type Definition = DataTypeCollectionOptions<unknown> | CodecCollectionOptions<unknown>
 type Updater<Value> = (value: Value | undefined) => Value | undefined
 
 interface CollectionDependencies extends ReadDependencies {
@@ -133,7 +135,7 @@ export class Collections {
   )
   readonly #fields = new UnknownFields(this.dropped)
   readonly amending = new Amending()
-  /** The options of the lists of data types that were opened lately. */
+  /** The options of the lists that were opened lately. */
   readonly #definitions = new RecentMap<string, object>(editedEntriesMax)
 
   constructor(dependencies: CollectionDependencies) {
@@ -154,10 +156,10 @@ export class Collections {
     return this.writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
-  /** The options with which this tab has opened a list of a data type, or else its collection. */
-  definitionOf(list: string): DataTypeCollectionOptions<unknown> | undefined {
+  /** The options with which this tab has opened a list, or else its collection. */
+  definitionOf(list: string): Definition | undefined {
     const found = this.#definitions.get(list) ?? this.#definitions.get(collectionOf({ list }) ?? '')
-    return found as DataTypeCollectionOptions<unknown> | undefined
+    return found as Definition | undefined
   }
 
   /** Adds the collection's encryption and its check to the `inner` formats. */
@@ -365,9 +367,10 @@ export class Collections {
     list: string,
     definition: CodecCollectionOptions<Value>
   ): CodecCollection<Value> {
-    const { peer, engineLink, editor } = this.#dependencies
+    const { peer, engineLink, editor, strays } = this.#dependencies
     const format = codecFormat(definition)
-    const formats = this.formats(list, definition, () => format)
+    const formats = this.formats(list, definition, id => strays.noticing([list, id], format))
+    this.#definitions.set(list, definition)
     const encode = (value: unknown, before?: () => unknown): Uint8Array =>
       plain(definition.codec).encode(validated(definition.schema, value as Value, before))
     return {

@@ -18,12 +18,13 @@ import { changedValue } from './collection.ts'
 import { arrivalFormat, routeOf, type Departure, type Place } from './moved-value.ts'
 
 const moveOptions = ['to', 'newId', 'change', 'expiresAt'] as const
+const unchanged = (value: unknown): unknown => value
 
 /**
  * Moves an entry to another id, list or collection, also offline. The entry keeps its expiry and
  * the fields that this program does not know. If two users make the same move, it counts once. A
- * concurrent edit of a data type follows the entry. If the destination refuses the entry, it stays
- * where it was.
+ * concurrent edit follows the entry, or a server refuses it. If the destination refuses the entry,
+ * it stays where it was.
  *
  * Fails with `ERR_CONFLICT` if another entry is at the destination, with `ERR_NOT_KNOWN_YET` offline
  * if the entry was never read, and otherwise like `peer.batch`.
@@ -87,6 +88,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   let departure: Departure | undefined
   let hasDestination = false
 
+  // A *step* makes a key's new value of its siblings (`batch.ts`). A move has one for each key.
   const source = from.formats(from.id)
   const takeFromSource: Step['valueAfter'] = (siblings, round) => {
     // Adding the destination below may throw, and the application may catch that and go on with its
@@ -116,13 +118,12 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
     }
   }
 
-  // A batch computes its writes in this order, so the source's step sets `departure` before
+  // A batch computes its writes in this order, so `takeFromSource` sets `departure` before
   // `arrival` reads it. Both wait for a connection that is on its way, unless the screen is up to
   // date. Offline, a destination that was never read counts as free.
   const shown = edits.shown(from.key)
   const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
-  // The value of a codec has no history, by which an edit could be told from a new entry.
-  const route = 'of' in from.options ? routeOf(from, to) : undefined
+  const route = routeOf(from, to, change !== unchanged)
   collected.add(
     { key: from.key, waitPolicy: isFresh ? 'never' : 'always', route },
     { isMove: true, format: source, valueAfter: takeFromSource }
@@ -154,7 +155,7 @@ function checkMove(
   const reader = new OptionReader('move options', options, moveOptions)
   const from = placeOf(source, sourceId)
   const to = placeOf(reader.get('to') ?? source, reader.get('newId') ?? sourceId)
-  const change = reader.get('change') ?? ((value: unknown): unknown => value)
+  const change = reader.get('change') ?? unchanged
   if (typeof change !== 'function') reader.problem('ERR_OPTIONS', 'change must be a function')
   if (from.list === to.list && from.id === to.id)
     reader.problem('ERR_OPTIONS', 'give another list as to, or another id as newId')

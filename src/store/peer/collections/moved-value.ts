@@ -7,10 +7,13 @@
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { CodecCollectionOptions, DataTypeCollectionOptions } from '../../api/collections.ts'
+import type { DataType } from '../../api/data-types.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { withArrival } from '../../crdt/arrivals.ts'
 import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
+import { hasAllFields, leftOutVersions } from '../../crdt/left-out-fields.ts'
 import { areReplicas, converted, movedStore } from '../../crdt/moved-store.ts'
 import { collectionOf } from '../../crdt/moves.ts'
 import { mergeWithOriginals } from '../../crdt/originals.ts'
@@ -42,13 +45,23 @@ export interface Departure {
 }
 
 /** A list of a data type. */
-export interface TypedList {
+interface TypedList {
   readonly list: string
   readonly options: TypeOptions
 }
 
-export function routeOf(from: Place, to: Place): MoveRoute {
-  return { from: [from.list, from.id], to: [to.list, to.id] }
+const pathOf = ({ list, id }: Place): EntryPath => [list, id]
+
+/** What the running peer must know of a move, to choose its traces (`departures.ts`). */
+export function routeOf(from: Place, to: Place, hasChange: boolean): MoveRoute {
+  const isOfCodec = !('of' in from.options)
+  const typeOf = ({ options }: Place): DataType<unknown> => plain((options as TypeOptions).of)
+  // A codec has no fields to compare. If Ada's change takes a PIN out of a note that she publishes,
+  // Ben's edit must not bring it along.
+  const keepsShape =
+    collectionOf(from) === collectionOf(to) ||
+    (isOfCodec ? !hasChange : hasAllFields(typeOf(to), typeOf(from)))
+  return { from: pathOf(from), to: pathOf(to), isOfCodec, keepsShape }
 }
 
 /** The destination's format, with its encryption and its check, whose `write` stores the entry. */
@@ -76,6 +89,7 @@ function ofCodec({ options }: Place): Format<unknown> {
   return { ...format, write }
 }
 
+/** The entry takes its CRDT state along, and merges with an occupant that is the same entry. */
 function ofDataType(
   source: DotStore,
   { from, siblings, leavesAddress }: Departure,
@@ -83,16 +97,17 @@ function ofDataType(
 ): Format<unknown> {
   const options = to.options as TypeOptions
   const format = dataTypeFormat(options)
-  const paths = routeOf(from, to)
+  const paths = { from: pathOf(from), to: pathOf(to) }
   const route = { from: JSON.stringify(paths.from), to: JSON.stringify(paths.to) }
-  // Ada may publish a draft under a new id because the old one has her name.
+  // Ada may publish a draft under a new id because the old id has her name. So in another
+  // collection, an entry names its source only if it has kept its id.
   const namesSource =
     leavesAddress && (collectionOf(from) === collectionOf(to) || from.id === to.id)
   const write: Format<unknown>['write'] = (occupants, given, writer) => {
     const occupant = format.store?.(occupants)
     if (occupant !== undefined && !areReplicas(source, occupant, route)) throw occupied()
     const { of, schema, version = 1 } = from.options as TypeOptions
-    // Under the same schema, a move adds no fault.
+    // An entry that breaks its schema already may move within that schema.
     const before = (): unknown =>
       schema === options.schema ? plain(of).read(source.root) : undefined
     const value = jsonCopy(validated(options.schema, given, before, plain(options.of)))
@@ -104,7 +119,8 @@ function ofDataType(
     )
     const moved = movedStore(plain(options.of), base, { value, route, writer })
     const joined = occupant === undefined ? moved : mergeWithOriginals([occupant, moved])
-    const store = withArrival(joined, { ...paths, namesSource, wallMs: writer.wallMs })
+    const leftOut = leftOutVersions(source, base)
+    const store = withArrival(joined, { ...paths, namesSource, wallMs: writer.wallMs, leftOut })
     if (occupant !== undefined) return encodeStore(store)
     // `encodeRetired` also folds the device's old actors into one (`../../crdt/retirement.ts`).
     // That is done only if the owners have all of the source's writes.

@@ -1,18 +1,20 @@
 /**
- * Notices, in passing, that an entry which was read may be a *stray*: a replica of an entry whose
- * place is elsewhere (`README.md`). It then has the entry looked after in the background
- * (`reunion.ts`), as a read repair. A read that shows no trace of a move costs nothing here.
+ * Notices, in passing, that an entry which was read may be a *stray*: a copy of an entry that has
+ * moved elsewhere (`README.md`). Such an entry is a *suspect*. It is repaired in the background
+ * (`reunion.ts`), as in a read repair. A read that shows no trace of a move costs nothing here.
+ *
+ * No rule here depends on the date, so a wrong clock hides no stray.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
-import { editedEntriesMax, moveFollowedMs } from '../../../dynamo/core/limits.ts'
+import { editedEntriesMax } from '../../../dynamo/core/limits.ts'
+import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { arrivalOf, missedMoveMsOf } from '../../crdt/arrivals.ts'
 import { ancestorsOf, areOneEntry } from '../../crdt/common-history.ts'
 import type { DotStore } from '../../crdt/dot-store.ts'
-import type { EntryPath } from '../../support/forwarding-address.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 
-/** What a read has found: its siblings, their states, and the merge of those. */
+/** What a read of a data type has found: the siblings, their CRDT states, and the merge of those. */
 export interface Sighting {
   readonly siblings: readonly SiblingInfo[]
   readonly stores: readonly DotStore[]
@@ -20,31 +22,34 @@ export interface Sighting {
 }
 
 /**
- * `'unknown'` means that the owners could not be asked, and `'refused'` that further writes are of
- * no use for now.
+ * How an attempt at a repair has ended. `'nothing'` means that it found nothing to do, `'unknown'`
+ * that the owners could not be asked, and `'refused'` that further writes are of no use for now.
  */
 export type Outcome = 'reunited' | 'nothing' | 'unknown' | 'refused'
 type Reunite = (paths: readonly EntryPath[]) => Promise<Outcome>
 
 interface Suspect {
-  /** The writes that have made the entry a suspect. The same ones are left alone for a while. */
+  /** The dots of the writes that have made the entry a suspect. */
   readonly cause: string
-  /** `Infinity` while it is being looked after. */
+  /** Until then, the same cause starts no further attempt. `Infinity` while attempts go on. */
   quietUntilMs: number
 }
 
+/** The exponential backoff between attempts, and the pause after the last one. */
 const delayMs = { first: 250, growth: 4, last: 64_000, quiet: 600_000 } as const
+
+const dotsOf = (siblings: readonly SiblingInfo[]): string => siblings.map(({ dot }) => dot).join()
 
 export class Strays {
   readonly #engineLink: Pick<EngineLink, 'clock' | 'stopped'>
   readonly #reunite: Reunite
   readonly #suspects = new RecentMap<string, Suspect>(editedEntriesMax)
-  /** Where this tab has last seen a moved entry, by the writes that it goes back to. */
+  /** Where this tab has last seen a moved entry, by the writes that the entry goes back to. */
   readonly #places = new RecentMap<string, string>(4 * editedEntriesMax)
   /** The functions that cancel the timers. */
   readonly #timers = new Set<() => void>()
-  /** One suspect at a time, so that a list full of them leaves room for the application's calls. */
-  #last: Promise<unknown> = Promise.resolve()
+  /** Attempts run one at a time, so that a list full of suspects leaves room for the app's calls. */
+  #lastAttempt: Promise<unknown> = Promise.resolve()
 
   constructor(engineLink: Pick<EngineLink, 'clock' | 'stopped'>, reunite: Reunite) {
     this.#engineLink = engineLink
@@ -54,35 +59,46 @@ export class Strays {
     })
   }
 
+  /** Call it with each read of a data type that has several siblings, or that has ever moved. */
   notice(path: EntryPath, { siblings, stores, merged }: Sighting): void {
-    const twin = this.#twinOf(path, merged)
-    if (twin !== undefined) this.#suspect([path, JSON.parse(twin) as EntryPath], '')
+    const otherPlace = this.#otherPlaceOf(path, merged)
+    if (otherPlace !== undefined) this.#suspect([path, JSON.parse(otherPlace) as EntryPath], '')
     else if (siblings.some(({ isMove }) => isMove) || !areOneEntry(stores))
-      this.#suspect([path], siblings.map(({ dot }) => dot).join())
-    else if (this.#isRecent(missedMoveMsOf(merged))) this.#suspect([path], '')
+      this.#suspect([path], dotsOf(siblings))
+    else if (missedMoveMsOf(merged) !== undefined) this.#suspect([path], '')
   }
 
-  #isRecent(timeMs = -Infinity): boolean {
-    return this.#engineLink.clock.wallMs() - timeMs < moveFollowedMs
+  /** The format of a codec for one entry, whose reads notice an edit that has missed a move. */
+  noticing<Format extends { read(siblings: readonly SiblingInfo[]): unknown }>(
+    path: EntryPath,
+    format: Format
+  ): Format {
+    const read = (siblings: readonly SiblingInfo[]): unknown => {
+      if (siblings.some(({ hasMissedMove }) => hasMissedMove))
+        this.#suspect([path], dotsOf(siblings))
+      return format.read(siblings)
+    }
+    return { ...format, read }
   }
 
   /**
-   * Another place at which this tab has seen the entry. If Ada and Ben move it to different lists,
-   * neither copy shows that, and its source has no value that anybody would read.
+   * Another place at which this tab has seen the entry, as JSON. If Ada and Ben move it to different
+   * lists, neither copy shows that, and its source has no value that anybody would read.
    */
-  #twinOf(path: EntryPath, store: DotStore): string | undefined {
+  #otherPlaceOf(path: EntryPath, store: DotStore): string | undefined {
     const arrival = arrivalOf(store)
-    if (arrival === undefined || !this.#isRecent(arrival.timeMs)) return undefined
-    const [here, source] = [path, arrival.from].map(each => JSON.stringify(each))
-    let twin: string | undefined
+    if (arrival === undefined) return undefined
+    const [here, source] = [JSON.stringify(path), JSON.stringify(arrival.from)]
+    let otherPlace: string | undefined
     for (const ancestor of ancestorsOf(store)) {
       const name = arrival.origin + ancestor
       const last = this.#places.get(name)
       if (last === here) continue
-      this.#places.set(name, here as string)
-      if (last !== source) twin ??= last
+      this.#places.set(name, here)
+      // Having seen the entry at its source before is what any move looks like.
+      if (last !== source) otherPlace ??= last
     }
-    return twin
+    return otherPlace
   }
 
   #suspect(paths: readonly EntryPath[], cause: string): void {
@@ -92,23 +108,24 @@ export class Strays {
     if (isQuiet && known.cause === cause) return
     const suspect = { cause, quietUntilMs: Infinity }
     this.#suspects.set(name, suspect)
-    this.#lookAfter(delayMs.first, paths, suspect)
+    this.#attemptAfter(delayMs.first, paths, suspect)
   }
 
   /** In a group, the writes of a move arrive in any order. So finding nothing is not final. */
-  #lookAfter(waitMs: number, paths: readonly EntryPath[], suspect: Suspect): void {
+  #attemptAfter(waitMs: number, paths: readonly EntryPath[], suspect: Suspect): void {
     const { clock, stopped } = this.#engineLink
     if (stopped.snapshot() !== undefined) return
-    const look = async (): Promise<void> => {
-      if (this.#suspects.get(JSON.stringify(paths)) !== suspect) return
+    const attempt = async (): Promise<void> => {
+      const isReplaced = this.#suspects.get(JSON.stringify(paths)) !== suspect
+      if (isReplaced) return
       const outcome = await this.#reunite(paths)
       if (outcome === 'unknown' || (outcome === 'nothing' && waitMs < delayMs.last))
-        this.#lookAfter(Math.min(waitMs * delayMs.growth, delayMs.last), paths, suspect)
+        this.#attemptAfter(Math.min(waitMs * delayMs.growth, delayMs.last), paths, suspect)
       else suspect.quietUntilMs = clock.monotonicMs() + (outcome === 'reunited' ? 0 : delayMs.quiet)
     }
     const cancel = clock.schedule(waitMs, () => {
       this.#timers.delete(cancel)
-      this.#last = this.#last.then(look)
+      this.#lastAttempt = this.#lastAttempt.then(attempt)
     })
     this.#timers.add(cancel)
   }

@@ -6,6 +6,7 @@
  * the app retries or discards it. The app may be in another tab than the outbox, so what is made
  * here for those two calls is plain data.
  */
+import { isAddressKey } from '../../../dynamo/core/move-traces.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../../dynamo/core/errors.ts'
 import { outboxBytesMax, outboxWritesMax } from '../../../dynamo/core/limits.ts'
@@ -89,9 +90,14 @@ export function refusedEntry({ at }: Entries, id: string): OutboxEntry | undefin
   return entry !== undefined && idOf(entry) === id ? entry : undefined
 }
 
+/**
+ * The forwarding address of a move is no write of the app's, so it is left out unless it needs a
+ * decision. The move's delete waits for it, and keeps the list from being empty.
+ */
 export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
   return entries
     .undelivered()
+    .filter(({ key, stage }) => stage === 'refused' || !isAddressKey(key))
     .map(entry => ({ ...toOutboxWrite(entry), state: entry.stage as UnsentWrite['state'] }))
 }
 

@@ -18,6 +18,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { moveFollowedMs, outboxInFlightMax } from '../../../dynamo/core/limits.ts'
+import { placesIn } from '../../../dynamo/core/move-traces.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -34,7 +35,6 @@ import type { CallRecord } from '../outbox/taken-calls.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../support/wait.ts'
-import { placesIn } from '../../support/forwarding-address.ts'
 import { utf8 } from '../../support/text.ts'
 import { tracesOf, type MoveRoute } from './departures.ts'
 import type { WaitPolicy } from './edit-basis.ts'
@@ -224,7 +224,7 @@ export class Batches {
           made.writes.push({ ...write, expiresAtMs: traces[index]?.tombstone ?? write.expiresAtMs })
           if (route === undefined || address === undefined) continue
           const round = this.#roundFor(address, readings[page.length + index], request)
-          made.writes.push(this.#addressWrite(address.key, round, route))
+          made.writes.push(this.#addressWrite(address.key, round, route, rounds[index]?.siblings))
         }
       }
       return made
@@ -272,9 +272,16 @@ export class Batches {
     return plannedAsWrite(key, { ...planned, seen: seenByPut }, false)
   }
 
-  #addressWrite(key: Uint8Array, { siblings, plan }: UpdateRound, { to }: MoveRoute): Write {
+  #addressWrite(
+    key: Uint8Array,
+    { siblings, plan }: UpdateRound,
+    { to }: MoveRoute,
+    moved: readonly SiblingInfo[] = []
+  ): Write {
     const value = utf8(JSON.stringify(placesIn(siblings, to)))
-    const expiresAtMs = Math.floor(serversMs(this.#dependencies.run)) + moveFollowedMs
+    // Offline, Ada's clock may have jumped back by a year. Her address must not arrive expired.
+    const nowMs = Math.max(serversMs(this.#dependencies.run), ...moved.map(each => each.wallTimeMs))
+    const expiresAtMs = Math.floor(nowMs) + moveFollowedMs
     return this.#writeOf(key, { ...plan, base: undefined, value, expiresAtMs })
   }
 

@@ -1,52 +1,88 @@
 /**
- * Decides which *traces* a move leaves at its source. If Ada moves a job to another list while Ben
- * edits it, the traces let his edit follow the job (`dynamo/core/move-traces.ts`). There are two: a
- * tombstone that is marked as that of a move, and a *forwarding address*, which is a second key
- * that says where the job went.
+ * Decides which *traces* a move leaves at its source, and keeps them in place. If Ada moves a job to
+ * another list while Ben edits it, the traces let his edit follow the job, or let a server refuse it
+ * (`dynamo/core/move-traces.ts`). There are two: a tombstone that is marked as that of a move, and
+ * a *forwarding address*, which is a second key that says where the job went.
  *
  * The running peer decides, because it has the ticket, whose grants say what the user may write.
  */
-import { keyBytesMax } from '../../../dynamo/core/limits.ts'
-import { addressListOf, moveTombstone } from '../../../dynamo/core/move-traces.ts'
-import { itemKey } from '../../../dynamo/core/ring/two-part-key.ts'
+import {
+  addressListOf,
+  codecMoveMissedBy,
+  keyAt,
+  moveTombstone,
+  type EntryPath
+} from '../../../dynamo/core/move-traces.ts'
+import { counterOf, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
+import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import type { EntryPath } from '../../support/forwarding-address.ts'
-import { utf8 } from '../../support/text.ts'
 
 export interface MoveRoute {
   readonly from: EntryPath
   readonly to: EntryPath
+  /** True for the value of a codec, and false for an entry of a data type. */
+  readonly isOfCodec: boolean
+  /** False if the destination may have no room for an edit, as when its type lacks a field. */
+  readonly keepsShape: boolean
 }
 
 export interface Traces {
-  /** The `expiresAtMs` of the tombstone, which serves as its mark. 0 makes it a plain delete. */
+  /** The `expiresAtMs` of the tombstone, which serves as its mark. */
   readonly tombstone: number
   /** The key of the forwarding address, if the move leaves one. */
   readonly addressKey?: Uint8Array
 }
 
-const keyOf = ([list, id]: EntryPath): Uint8Array => itemKey(utf8(list), utf8(id))
-const firstScopeOf = ([list]: EntryPath): string | undefined => /:(?:\\.|[^:])*/.exec(list)?.[0]
+export function tracesOf(run: Pick<Run, 'options' | 'tickets'>, route: MoveRoute): Traces {
+  const { from, isOfCodec, keepsShape } = route
+  const addressKey = keyAt([addressListOf(from[0]), from[1]])
+  // The ticket may lack a grant for the address, as when it grants exactly the entry's key. The
+  // move is made all the same.
+  const mayLeaveAddress =
+    addressKey !== undefined &&
+    run.tickets?.grants('write', addressKey) !== false &&
+    run.tickets?.grants('read', addressKey) !== false &&
+    staysWithSameUsers(run, route)
+  if (!mayLeaveAddress) return { tombstone: moveTombstone.closed }
+  if (keepsShape)
+    return { tombstone: isOfCodec ? moveTombstone.ofCodec : moveTombstone.followed, addressKey }
+  // Where no server refuses the edit, that of a data type may still follow, field by field.
+  return { tombstone: moveTombstone.closed, ...(!isOfCodec && { addressKey }) }
+}
 
-export function tracesOf(
+/**
+ * Under access rules, a list's first scope is the team or the user, unless one grant covers both
+ * places. Ben's team must not learn the name of the team to which Ada has taken a job.
+ */
+function staysWithSameUsers(
   { options, tickets }: Pick<Run, 'options' | 'tickets'>,
   { from, to }: MoveRoute
-): Traces {
-  // Under access rules, the first scope is the team or the user, unless one grant covers both
-  // places. Ben's team must not learn the name of the team to which Ada has taken a job.
-  const staysWithSameUsers =
-    options.authorities.length === 0 ||
-    firstScopeOf(from) === firstScopeOf(to) ||
-    tickets?.hasGrantOverBoth(keyOf(from), keyOf(to)) === true
-  if (!staysWithSameUsers) return { tombstone: moveTombstone.closed }
-  const [list, id] = from
-  const addressKey = keyOf([addressListOf(list), id])
-  // The ticket may lack a grant for the address, as when it grants exactly the entry's key. The
-  // move is made all the same, and leaves no traces.
-  const mayLeaveAddress =
-    id !== '' &&
-    addressKey.length <= keyBytesMax &&
-    tickets?.grants('write', addressKey) !== false &&
-    tickets?.grants('read', addressKey) !== false
-  return mayLeaveAddress ? { tombstone: moveTombstone.followed, addressKey } : { tombstone: 0 }
+): boolean {
+  if (options.authorities.length === 0 || firstScopeOf(from) === firstScopeOf(to)) return true
+  const [fromKey, toKey] = [keyAt(from), keyAt(to)]
+  return !!fromKey && !!toKey && tickets?.hasGrantOverBoth(fromKey, toKey) === true
+}
+
+const firstScopeOf = ([list]: EntryPath): string | undefined => /:(?:\\.|[^:])*/.exec(list)?.[0]
+
+/** Each write beside a tombstone that is kept adds a dot to the contexts of its key. */
+const writesBesideTombstoneMax = 32
+
+/**
+ * The record without the tombstone of a move that the value of a codec has missed. A write that is
+ * made to the result leaves that tombstone in place. Ben may go on typing when he is back online,
+ * and a codec's value has no room for a note that it belongs elsewhere.
+ */
+export function withoutMissedMove(record: WholeRecord): WholeRecord {
+  const { context, siblings } = record
+  if (siblings.length < 2) return record
+  const kept = siblings
+    .flatMap(each => codecMoveMissedBy(each, siblings) ?? [])
+    .filter(({ dot }) => counterOf(context, dot.actor) - dot.counter < writesBesideTombstoneMax)
+  if (kept.length === 0) return record
+  const dots = kept.map(({ dot }) => dot)
+  return {
+    context: withoutDots(context, dots),
+    siblings: siblings.filter(each => !kept.includes(each))
+  }
 }

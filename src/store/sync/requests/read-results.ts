@@ -2,7 +2,7 @@
  * Turns a stored record into the result of a read, as callers see it: its values, their texts, and
  * a context.
  */
-import { isMoveTombstone } from '../../../dynamo/core/move-traces.ts'
+import { codecMoveMissedBy, isMoveTombstone } from '../../../dynamo/core/move-traces.ts'
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { writerOf, type ReplicaId } from '../../../dynamo/core/identifiers.ts'
@@ -31,7 +31,12 @@ export function siblingInfos(
   view: Writers,
   toText = textOf
 ): readonly SiblingInfo[] {
-  return maximalSiblings(record).map(sibling => siblingInfo(sibling, view, toText))
+  const siblings = maximalSiblings(record)
+  return siblings.map(sibling => {
+    const info = siblingInfo(sibling, view, toText)
+    const hasMissedMove = siblings.length > 1 && codecMoveMissedBy(sibling, siblings) !== undefined
+    return hasMissedMove ? { ...info, hasMissedMove } : info
+  })
 }
 
 export function siblingInfo(

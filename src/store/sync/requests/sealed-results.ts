@@ -26,6 +26,7 @@ import type { Run } from '../../engine/driver/run.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
 import { itemOf } from '../local/stored-view.ts'
 import { textOf } from '../../support/text.ts'
+import { withoutMissedMove } from './departures.ts'
 import type { RangeReading } from './range-scan.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
@@ -37,7 +38,7 @@ type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
 /** The `Seen` of a caller who was shown this record just now. */
 export function seenIn(run: Sealer, shown: WholeRecord, earlier?: Seen): Seen {
-  return seenByWriter(shown, serversMs(run), earlier)
+  return seenByWriter(withoutMissedMove(shown), serversMs(run), earlier)
 }
 
 /**

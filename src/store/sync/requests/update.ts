@@ -46,6 +46,7 @@ import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { withUndotted } from '../outbox/provisional.ts'
 import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import { withoutMissedMove } from './departures.ts'
 import type { EditBasis, ShownDraft, WaitPolicy } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
@@ -351,7 +352,9 @@ export class Updates {
     // If the lock was released, another write of this key may have merged the siblings meanwhile.
     const wasReleased = await lock.reacquire()
     const reading = await this.#reads.read(key, request)
-    return wasReleased && maximalSiblings(reading.record).length < 2
+    // No round supersedes the tombstone of a move that a codec's value has missed.
+    const mergeable = withoutMissedMove(reading.record)
+    return (wasReleased || mergeable !== reading.record) && maximalSiblings(mergeable).length < 2
       ? undefined
       : this.#runRound(key, reading, update, request, lock)
   }

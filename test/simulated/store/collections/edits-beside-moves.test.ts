@@ -5,16 +5,20 @@ import { moveFollowedMs } from '../../../../src/dynamo/core/limits.ts'
 import { addressListOf } from '../../../../src/dynamo/core/move-traces.ts'
 import {
   counter,
+  encrypted,
+  json,
   map,
   moveEntry,
   record,
   set,
   text,
+  type Codec,
   type Peer
 } from '../../../../src/entry/public.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { ada as server } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'
+import { backUp } from '../restored-server.ts'
 import { worldOf } from './move-histories.ts'
 
 const bill = record({ title: text(), euros: counter() })
@@ -46,6 +50,16 @@ async function goOffline(cluster: Cluster, who: PeerId, ...lists: readonly strin
   cluster.network.isolate(who)
   await cluster.run(30_000)
 }
+
+/** The ids of the writes that the servers have handed back to `who`, with the reasons. */
+async function refusedOf(cluster: Cluster, who: PeerId) {
+  const refused = await cluster.ask(who, async peer => peer.refused())
+  const unsubscribe = refused.subscribe(() => undefined)
+  await cluster.run(60_000)
+  unsubscribe()
+  return refused.snapshot().map(({ item, error }) => [item, error.message])
+}
+const handedBack = [['7', expect.stringContaining('has been moved, and your change cannot')]]
 
 describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
   async function withBenOffline() {
@@ -97,6 +111,19 @@ describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
     expect(await afterLook(cluster, ben, 'u:new', 'u:paid')).toEqual([taxi, tipped])
   })
 
+  test('an edit follows an entry whose delete was undone', async () => {
+    const { cluster, ada, ben } = await withBenOffline()
+    await cluster.ask(ben, tip('u:new'))
+    await cluster.ask(ada, move('u:new', 'u:paid'))
+    await cluster.ask(ada, async peer => {
+      await bills(peer, 'u:paid').get('7')
+      await bills(peer, 'u:paid').delete('7')
+      await bills(peer, 'u:paid').put('7', dinner)
+    })
+    cluster.heal()
+    expect(await afterLook(cluster, ben, 'u:new', 'u:paid')).toEqual([undefined, tipped])
+  })
+
   test('an edit stays at the source if the moved entry has been deleted', async () => {
     const { cluster, ada, ben } = await withBenOffline()
     await cluster.ask(ben, tip('u:new'))
@@ -120,12 +147,24 @@ async function withLateTip(bensLists: readonly string[], tombstoneGraceMs?: numb
 }
 
 describe('under access rules', () => {
-  test('nobody forwards an edit to a list that its writer may not write', async () => {
-    const { cluster, ada, ben } = await withLateTip(['u:firm:new'])
+  test.each([
+    ['to a list that its writer may not write', 'u:firm:new', 'u:firm:approved'],
+    ['to another team', 'u:firm', 'u:other']
+  ])('an edit of an entry that has moved %s is handed back', async (_, bensList, to) => {
+    const { cluster, ada, ben } = await withLateTip([bensList])
+    await cluster.ask(ada, move('u:firm:new', to))
+    cluster.heal()
+    expect(await refusedOf(cluster, ben)).toEqual(handedBack)
+    expect(await afterLook(cluster, ada, 'u:firm:new', to)).toEqual([undefined, dinner])
+  })
+
+  test("nobody forwards another user's late edit with her own rights", async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
     await cluster.ask(ada, move('u:firm:new', 'u:firm:approved'))
     cluster.heal()
-    expect(await afterLook(cluster, ben, 'u:firm:new')).toEqual([tipped])
+    await cluster.run(60_000)
     expect(await cluster.ask(ben, async peer => peer.sync().snapshot())).toBe('on the server')
+    await cluster.stop(ben)
     for (const reader of [ada, server])
       expect(await afterLook(cluster, reader, 'u:firm:new', 'u:firm:approved')).toEqual([
         tipped,
@@ -174,20 +213,190 @@ test('an edit follows into another collection, once its page has opened that', a
   expect(await afterLook(cluster, ben, 'u:firm:new', 'archive:firm')).toEqual([undefined, tipped])
 })
 
-test('an edit of a field that the destination lacks stays at the source', async () => {
-  const { cluster, ada, ben } = await withLateTip(['u:firm', 'archive:firm'])
+describe('a move to a collection that lacks a field', () => {
   const titles = (peer: Peer) =>
     peer.collection('archive', { of: record({ title: text() }) }).in('firm')
-  await cluster.ask(ada, peer =>
+  const archive = (peer: Peer) =>
     moveEntry(bills(peer, 'u:firm:new'), '7', {
       to: titles(peer),
       change: ({ title }) => ({ title })
     })
-  )
-  await cluster.ask(ben, peer => Promise.resolve(titles(peer)))
-  cluster.heal()
-  expect(await afterLook(cluster, ben, 'u:firm:new')).toEqual([tipped])
+  const rename = (peer: Peer) =>
+    bills(peer, 'u:firm:new').update('7', old => old && { ...old, title: 'Lunch' })
+
+  async function inGroup(byBen: (peer: Peer) => Promise<unknown>) {
+    const { cluster, devices } = await worldOf('a group')
+    const [ada, ben] = devices
+    await cluster.ask(ada, peer => bills(peer, 'u:firm:new').put('7', dinner))
+    await goOffline(cluster, ben, 'u:firm:new')
+    await cluster.ask(ada, archive)
+    await cluster.run(1000)
+    await cluster.ask(ben, byBen)
+    cluster.heal()
+    const look = () => cluster.ask(ada, async peer => (await titles(peer).get('7')).value)
+    await cluster.run(40_000)
+    await look()
+    const [open, paid] = await afterLook(cluster, ada, 'u:firm:new', 'u:firm:paid')
+    return { open, paid, archived: await look() }
+  }
+
+  test('is followed by an edit of another field', async () => {
+    expect(await inGroup(rename)).toEqual({ archived: { title: 'Lunch' } })
+  })
+
+  test('is undone by an edit of that field', async () => {
+    expect(await inGroup(tip('u:firm:new'))).toEqual({ open: tipped })
+  })
+
+  test('takes nothing from the entry if a later move wins', async () => {
+    expect(await inGroup(move('u:firm:new', 'u:firm:paid'))).toEqual({ paid: dinner })
+  })
+
+  test('makes a server hand an edit back', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm', 'archive:firm'])
+    await cluster.ask(ada, archive)
+    cluster.heal()
+    expect(await refusedOf(cluster, ben)).toEqual(handedBack)
+    expect(await afterLook(cluster, ada, 'u:firm:new')).toEqual([undefined])
+  })
+
+  test('is undone by an edit of that field that the server had first', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await goOffline(cluster, ada, 'u:firm:new')
+    await cluster.ask(ada, archive)
+    cluster.network.reconnect(ben)
+    await cluster.run(60_000)
+    cluster.heal()
+    expect(await afterLook(cluster, ada, 'u:firm:new')).toEqual([tipped])
+    expect(await cluster.ask(ada, peer => titles(peer).keys())).toEqual([])
+  })
 })
+
+const lines: Codec<string> = {
+  encode: note => new TextEncoder().encode(note),
+  decode: bytes => new TextDecoder().decode(bytes)
+}
+const joined = (notes: readonly string[]) => [...new Set(notes)].toSorted().join(' | ')
+const codecs = {
+  'JSON, where the last write wins': { codec: json<string>(), merge: 'last-write-wins' },
+  'an own codec': { codec: lines, merge: joined },
+  'an encrypted codec': {
+    codec: encrypted(lines, [{ id: 'k', key: new Uint8Array(32).fill(7) }]),
+    merge: joined
+  }
+} as const
+
+describe.each([
+  ['a group', 'JSON, where the last write wins'],
+  ['clients', 'JSON, where the last write wins'],
+  ['a ring', 'an own codec'],
+  ['clients', 'an encrypted codec']
+] as const)('in %s, with %s', (topology, kind) => {
+  const notes = (peer: Peer, list: string) => peer.collection('u', codecs[kind]).in(list)
+  const file = (from: string, to: string) => (peer: Peer) =>
+    moveEntry(notes(peer, from), '7', { to: notes(peer, to) })
+  const write = (list: string, note: string) => (peer: Peer) =>
+    notes(peer, list).update('7', () => note)
+
+  async function withNote(whoIsOffline: 0 | 1) {
+    const { cluster, devices } = await worldOf(topology)
+    const [ada, ben] = devices
+    /** The values of both lists, once both have had the time to repair them. */
+    const shown = async (...lists: readonly string[]) => {
+      const look = (peer: Peer) =>
+        Promise.all(lists.map(async list => (await notes(peer, list).get('7')).values.toSorted()))
+      for (const who of [ben, ada]) {
+        await cluster.run(30_000)
+        await cluster.ask(who, look)
+      }
+      await cluster.run(10_000)
+      return cluster.ask(ada, look)
+    }
+    await cluster.ask(ada, write('new', 'Dinner'))
+    await shown('new', 'paid')
+    cluster.network.isolate(devices[whoIsOffline])
+    await cluster.run(30_000)
+    return { cluster, ada, ben, shown }
+  }
+
+  test.each([0, 1] as const)('an edit follows as a sibling, with device %i offline', async who => {
+    const { cluster, ada, ben, shown } = await withNote(who)
+    await cluster.ask(ben, write('new', 'Lunch'))
+    await cluster.ask(ada, file('new', 'March'))
+    await cluster.ask(ada, file('March', 'paid'))
+    cluster.heal()
+    expect(await shown('new', 'March', 'paid')).toEqual([[], [], ['Dinner', 'Lunch']])
+    const { value } = await cluster.ask(ada, peer => notes(peer, 'paid').get('7'))
+    expect(value).toContain('Lunch')
+  })
+
+  test('an edit follows although its writer types on', async () => {
+    const { cluster, ada, ben, shown } = await withNote(1)
+    await cluster.ask(ben, async peer =>
+      notes(peer, 'new')
+        .live()
+        .subscribe(() => undefined)
+    )
+    await cluster.ask(ada, file('new', 'paid'))
+    await cluster.ask(ben, write('new', 'L'))
+    cluster.heal()
+    const seesMove = async (peer: Peer) =>
+      (await peer.get(['u:new', '7'])).siblings.some(({ isMove }) => isMove)
+    for (let look = 0; look < 600 && !(await cluster.ask(ben, seesMove)); look++)
+      await cluster.run(100)
+    await cluster.ask(ben, write('new', 'Lunch'))
+    expect(await shown('new', 'paid')).toEqual([[], ['Dinner', 'Lunch']])
+  })
+
+  test('a new entry of the same id stays', async () => {
+    const { cluster, ada, ben, shown } = await withNote(1)
+    await cluster.ask(ada, file('new', 'paid'))
+    await cluster.ask(ben, peer => notes(peer, 'new').put('7', null, 'Taxi'))
+    cluster.heal()
+    expect(await shown('new', 'paid')).toEqual([['Taxi'], ['Dinner']])
+  })
+
+  test('a forwarded edit does not replace a later one', async () => {
+    const { cluster, ada, ben, shown } = await withNote(0)
+    await cluster.ask(ben, write('new', 'Lunch'))
+    await cluster.ask(ada, file('new', 'paid'))
+    cluster.heal()
+    await cluster.run(60_000)
+    await cluster.ask(ada, write('paid', 'Supper'))
+    expect((await shown('new', 'paid'))[0]).toEqual([])
+    const { value } = await cluster.ask(ada, peer => notes(peer, 'paid').get('7'))
+    expect(value).toBe(codecs[kind].merge === joined ? 'Lunch | Supper' : 'Supper')
+  })
+})
+
+test.each(['a group', 'clients'] as const)(
+  "in %s, an edit does not follow a codec's value that was changed for another collection",
+  async topology => {
+    const { cluster, devices } = await worldOf(topology)
+    const [ada, ben] = devices
+    const notes = (peer: Peer, name: string) => peer.collection(name, codecs['an own codec'])
+    const look = (peer: Peer) =>
+      Promise.all(['u', 'u/public'].map(async name => (await notes(peer, name).get('7')).value))
+    await cluster.ask(ada, peer => notes(peer, 'u').put('7', null, 'Dinner, PIN 1234'))
+    await cluster.run(20_000)
+    await cluster.ask(ben, look)
+    cluster.network.isolate(ben)
+    await cluster.run(30_000)
+    await cluster.ask(ben, peer => notes(peer, 'u').update('7', () => 'Lunch, PIN 1234'))
+    await cluster.ask(ada, peer =>
+      moveEntry(notes(peer, 'u'), '7', { to: notes(peer, 'u/public'), change: () => 'Dinner' })
+    )
+    cluster.heal()
+    const isGroup = topology === 'a group'
+    expect(await refusedOf(cluster, ben)).toEqual(isGroup ? [] : handedBack)
+    await cluster.ask(ben, look)
+    await cluster.run(10_000)
+    expect(await cluster.ask(ben, look)).toEqual([
+      isGroup ? 'Lunch, PIN 1234' : undefined,
+      'Dinner'
+    ])
+  }
+)
 
 test("an old app's edit follows an upgraded entry, with its removals and its conflict", async () => {
   const { cluster, devices } = await worldOf('a group')
@@ -219,6 +428,103 @@ test("an old app's edit follows an upgraded entry, with its removals and its con
   const { value, conflicts } = await cluster.ask(ada, peer => inCents(peer, 'done').get('7'))
   expect(value).toEqual({ ...late, title: 'By Ada', price: 900 })
   expect(conflicts?.title).toMatchObject([{ value: 'By Ben' }])
+})
+
+describe('a moved entry exists once', () => {
+  const dayMs = 24 * 3_600_000
+  const lists = ['u:firm:new', 'u:firm:paid'] as const
+
+  test.each(['editor', 'mover'])('after its %s was offline for five weeks', async who => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    if (who === 'mover') await goOffline(cluster, ada, ...lists)
+    await cluster.ask(ada, move(...lists))
+    const all = [ada, ben, server]
+    for (const each of all) await cluster.stop(each)
+    await cluster.run(35 * dayMs)
+    for (const each of all) cluster.start(each)
+    // The server has the time to remove all that has expired.
+    await cluster.run(1_500_000)
+    cluster.heal()
+    await afterLook(cluster, ben, ...lists)
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+  })
+
+  test.each([-400, 400])('if a clock is wrong by %i days', async days => {
+    const { cluster, devices } = await worldOf('clients')
+    const [ada, ben] = devices
+    await cluster.ask(ada, peer => bills(peer, 'u:new').put('7', dinner))
+    await goOffline(cluster, ben, 'u:new', 'u:paid')
+    for (const each of [ada, ben]) cluster.peer(each).clock.wallSkewMs += days * dayMs
+    await cluster.run(60_000)
+    await cluster.ask(ada, move('u:new', 'u:March'))
+    await cluster.ask(ben, tip('u:new'))
+    await cluster.ask(ben, move('u:new', 'u:paid'))
+    cluster.heal()
+    await cluster.run(60_000)
+    await afterLook(cluster, devices[2], 'u:March', 'u:paid')
+    await afterLook(cluster, ben, 'u:March', 'u:paid')
+    expect(await afterLook(cluster, ada, 'u:new', 'u:March', 'u:paid')).toEqual([
+      undefined,
+      undefined,
+      tipped
+    ])
+  })
+
+  test("if the mover's clock jumps back by a year while she is offline", async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await goOffline(cluster, ada, ...lists)
+    cluster.peer(ada).clock.wallSkewMs -= 365 * dayMs
+    await cluster.ask(ada, move(...lists))
+    cluster.heal()
+    expect(await afterLook(cluster, ben, ...lists)).toEqual([undefined, tipped])
+  })
+
+  test.each(['move', 'repair'])('after a restore that has lost the %s', async lost => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    const beforeMove = backUp(cluster, server)
+    await cluster.ask(ada, move(...lists))
+    cluster.heal()
+    await cluster.run(60_000)
+    const restore = lost === 'move' ? beforeMove : backUp(cluster, server)
+    expect(await afterLook(cluster, ben, ...lists)).toEqual([undefined, tipped])
+    await restore([ada, ben])
+    for (const each of [ben, ada]) {
+      cluster.start(each)
+      await cluster.run(60_000)
+    }
+    await afterLook(cluster, ben, ...lists)
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+  })
+
+  test('once a full server has room again, and the refused writes are retried', async () => {
+    const cluster = await guardedCluster(1)
+    const limit = async (keysMax: number) => {
+      const { parts } = cluster.peer(server)
+      parts.profile = { ...parts.profile, keysMax }
+      await cluster.restart(server)
+    }
+    await limit(2)
+    const ada = await cluster.client(own('u'))
+    await cluster.ask(ada, peer => bills(peer, lists[0]).put('7', dinner))
+    await goOffline(cluster, ada, ...lists)
+    await cluster.ask(ada, move(...lists))
+    cluster.heal()
+    expect(await refusedOf(cluster, ada)).not.toEqual([])
+    expect((await afterLook(cluster, ada, ...lists))[0]).toEqual(dinner)
+    await limit(100)
+    await cluster.ask(ada, async peer => {
+      for (const write of peer.refused().snapshot()) await write.retry()
+    })
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, dinner])
+  })
+})
+
+test("the outbox lists a move's two writes, and not its forwarding address", async () => {
+  const { cluster, ada } = await withLateTip(['u:firm'])
+  await goOffline(cluster, ada, 'u:firm:new')
+  await cluster.ask(ada, move('u:firm:new', 'u:firm:paid'))
+  const unsent = await cluster.ask(ada, peer => peer.outbox())
+  expect(unsent.map(({ list }) => list).toSorted()).toEqual(['u:firm:new', 'u:firm:paid'])
 })
 
 test('the traces of a move outlast other tombstones, and then go', async () => {

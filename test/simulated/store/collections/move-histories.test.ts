@@ -7,7 +7,12 @@ const edits: readonly Act[] = ['note', 'count', 'count', 'move', 'move', 'move',
 const stories: Record<string, Story> = {
   'edits and moves, through crashes': { acts: [...edits, 'crash'] },
   'beside puts, deletes and undos': { acts: [...edits, ...edits, 'put', 'put', 'undo', 'delete'] },
-  'onto taken ids': { acts: edits, sharesId: true }
+  'onto taken ids': { acts: edits, sharesId: true },
+  'through an archive that lacks a field, with wrong clocks': {
+    acts: [...edits, 'note', 'clock'],
+    hasArchive: true
+  },
+  'of a codec': { acts: ['note', 'note', 'move', 'link', 'link', 'crash'], hasCodec: true }
 }
 /** Every third seed encrypts. */
 const seeds = Array.from({ length: isLong ? 60 : 3 }, (_, index) => index + 1)

@@ -5,14 +5,18 @@
 import { expect } from 'vitest'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import { isAddressList } from '../../../../src/dynamo/core/move-traces.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import {
   counter,
   encrypted,
+  json,
   moveEntry,
   record,
   text,
-  type Peer
+  type DataTypeCollection,
+  type Peer,
+  type SiblingInfo
 } from '../../../../src/entry/public.ts'
 import { simulateCluster, type Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { addTab, clusterOf } from '../../../setup/dynamo/cast.ts'
@@ -46,16 +50,24 @@ export async function worldOf(topology: Topology, seed = 1): Promise<World> {
 }
 
 const card = record({ tag: text(), note: text(), hours: counter() })
+type Card = { tag: string; note: string; hours: number }
+const archived = record({ tag: text(), note: text() })
+const byNote = (cards: readonly Card[]) => cards.reduce((a, b) => (a.note < b.note ? b : a))
 const keys = [{ id: 'k', key: new Uint8Array(32).fill(7) }]
 const lists = ['a', 'b', 'c'] as const
+const dayMs = 24 * 3_600_000
 const tags = ['x', 'y'] as const
 
-export type Act = 'note' | 'put' | 'count' | 'move' | 'undo' | 'delete' | 'link' | 'crash'
+export type Act = 'note' | 'put' | 'count' | 'move' | 'undo' | 'delete' | 'link' | 'crash' | 'clock'
 
 export interface Story {
   readonly acts: readonly Act[]
   /** All entries use one id, so that moves meet on taken ids. */
   readonly sharesId?: true
+  /** The list "c" is in another collection, whose type lacks the hours. */
+  readonly hasArchive?: true
+  /** The entries are JSON. Two moves to different lists would double one, so only one device moves. */
+  readonly hasCodec?: true
 }
 
 /** Each history begins with a move while somebody may be offline. */
@@ -66,24 +78,46 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const random = prng(seed)
   const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item
   const { cluster, devices } = await worldOf(topology, seed)
-  const of = seed % 3 === 0 ? encrypted(card, keys) : card
-  const listAt = (peer: Peer, name: string) => peer.collection('u', { of }).in(name)
+  const sealed = <Inner extends Parameters<typeof encrypted>[0]>(inner: Inner) =>
+    seed % 3 === 0 ? encrypted(inner, keys) : inner
+  const isArchive = (name: string): boolean => story.hasArchive === true && name === 'c'
+  // The calls that a story makes of a codec or of the archive are those of this type.
+  const listAt = (peer: Peer, name: string) =>
+    (story.hasCodec
+      ? peer.collection('u', { codec: sealed(json<Card>()), merge: byNote })
+      : isArchive(name)
+        ? peer.collection('u/archive', { of: sealed(archived) })
+        : peer.collection('u', { of: sealed(card) })
+    ).in(name) as DataTypeCollection<Card>
+  const fitted = ({ tag, note, hours = 0 }: Partial<Card>, list: string) =>
+    (isArchive(list) ? { tag, note } : { tag, note, hours }) as Card
   const look = async (peer: Peer) => {
     const pages = await Promise.all(lists.map(name => listAt(peer, name).entries()))
-    return pages.flatMap(({ entries }, at) =>
-      entries.map(({ id, value, conflicts }) => ({
-        list: lists[at] as string,
-        id,
-        value,
-        notes: [value.note, ...(conflicts?.note ?? []).map(each => each.value)]
-      }))
+    const shown = pages.flatMap(({ entries }, at) =>
+      entries.map(async ({ id, value, conflicts }) => {
+        const list = lists[at] as string
+        const siblings = story.hasCodec ? (await listAt(peer, list).get(id)).values : [value]
+        const losers = (conflicts?.note ?? []).map(each => each.value)
+        return { list, id, value, notes: [...siblings.map(({ note }) => note), ...losers] }
+      })
     )
+    return Promise.all(shown)
   }
   const settle = async (rounds: number): Promise<void> => {
     for (let round = 0; round < rounds; round++) {
       await cluster.run(20_000)
       for (const device of devices) await cluster.ask(device, look)
     }
+  }
+
+  const refusedNotes = async (peer: Peer): Promise<readonly string[]> => {
+    const refused = (await peer.outbox()).filter(({ state }) => state === 'refused')
+    return refused.flatMap(({ list = '', item = '', values: [bytes] }) => {
+      if (bytes === undefined || isAddressList(list)) return []
+      const sibling = { value: bytes, requestId: '', dot: '', hybridTime: 0 } as SiblingInfo
+      const { value, conflicts } = listAt(peer, list.slice(-1)).decode(item, [sibling])
+      return [value?.note ?? '', ...(conflicts?.note ?? []).map(each => each.value)]
+    })
   }
 
   const log: string[] = []
@@ -94,22 +128,42 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   let moves = 0
   for (const [at, tag] of tags.entries())
     await cluster.ask(devices[0], peer =>
-      listAt(peer, lists[at] as string).put(story.sharesId ? '7' : tag, { tag, note: '', hours: 1 })
+      story.hasCodec
+        ? listAt(peer, lists[at] as string).update(tag, () => ({ tag, note: '', hours: 1 }))
+        : listAt(peer, lists[at] as string).put(story.sharesId ? '7' : tag, {
+            tag,
+            note: '',
+            hours: 1
+          })
     )
   await settle(1)
+
+  type Shown = Awaited<ReturnType<typeof look>>
+  const move = async (peer: Peer, shown: Shown, { list, id, value, notes }: Shown[number]) => {
+    const [from, { tag }] = [listAt(peer, list), value]
+    // With a codec, the move of a copy that waits for its repair is such a second move.
+    if (story.hasCodec && shown.filter(each => each.value.tag === tag).length > 1) return
+    const to = pick(lists.filter(each => each !== list))
+    const newId = story.sharesId ? id : tag + pick(['', '', '2'])
+    log.push(`  to ${to}/${newId}`)
+    const change = story.hasArchive && ((old: Card) => fitted(old, to))
+    if (!(await moveEntry(from, id, { to: listAt(peer, to), newId, change })).isMoved) return
+    moves++
+    // The move of a codec's value takes the merge of its siblings along, as an update would.
+    if (story.hasCodec) for (const each of notes) if (each !== value.note) owed.delete(each)
+  }
 
   const write = async (peer: Peer, act: Act, note: string): Promise<void> => {
     const shown = await look(peer)
     if (shown.length === 0) return
-    const { list, id, value, notes } = pick(shown)
+    const picked = pick(shown)
+    const { list, id, value, notes } = picked
     const [from, { tag }] = [listAt(peer, list), value]
     log.push(`  ${list}/${id} ${notes.join()}`)
     if (act === 'move') {
-      const to = pick(lists.filter(each => each !== list))
-      const newId = story.sharesId ? id : tag + pick(['', '', '2'])
-      log.push(`  to ${to}/${newId}`)
-      if ((await moveEntry(from, id, { to: listAt(peer, to), newId })).isMoved) moves++
+      await move(peer, shown, picked)
     } else if (act === 'count') {
+      if (isArchive(list)) return
       if (await from.update(id, old => old && { ...old, hours: old.hours + 1 }))
         hours.set(tag, (hours.get(tag) ?? 0) + 1)
     } else if (act === 'note' || act === 'put') {
@@ -129,7 +183,8 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
 
   const offline = new Set<PeerId>()
   for (let step = 0; step < 24; step++) {
-    const [device, act] = [pick(devices), opening[step] ?? pick(story.acts)]
+    const [drawn, act] = [pick(devices), opening[step] ?? pick(story.acts)]
+    const device = story.hasCodec && act === 'move' ? devices[0] : drawn
     log.push(`${devices.indexOf(device)} ${act} n${step}`)
     if (act === 'link') {
       if (!offline.delete(device)) offline.add(device)
@@ -137,6 +192,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       for (const each of offline) cluster.network.isolate(each)
       log.push(`  offline: ${[...offline].map(each => devices.indexOf(each)).join()}`)
     } else if (act === 'crash') await cluster.restart(device)
+    else if (act === 'clock') cluster.peer(device).clock.wallSkewMs = pick([-400, 0, 400]) * dayMs
     else
       await cluster.ask(device, peer =>
         write(peer, act, `n${step}`).catch((error: unknown) => {
@@ -154,8 +210,11 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const told = `seed ${seed}\n${log.join('\n')}\n${JSON.stringify(first)}`
   for (const other of others) expect(other, told).toEqual(first)
   const shownNotes = first.flatMap(({ notes }) => notes)
+  const handedBack = await Promise.all(devices.map(each => cluster.ask(each, refusedNotes)))
+  // A server refuses only edits beside a move to the archive.
+  if (!story.hasArchive) expect(handedBack.flat(), told).toEqual([])
   expect(
-    [...owed].filter(note => !shownNotes.includes(note)),
+    [...owed].filter(note => ![...shownNotes, ...handedBack.flat()].includes(note)),
     told
   ).toEqual([])
   const sum = (counts: Iterable<number>) => [...counts].reduce((all, each) => all + each, 0)
@@ -166,6 +225,8 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     for (const tag of tags) {
       const counts = first.filter(({ value }) => value.tag === tag).map(({ value }) => value.hours)
       if (deleted.has(tag)) expect(counts.length, told).toBeLessThan(2)
+      // The archive keeps no hours, and a codec's merge adds none up.
+      else if (story.hasArchive ?? story.hasCodec) expect(counts, told).toHaveLength(1)
       else expect(counts, told).toEqual([hours.get(tag)])
     }
   return moves

@@ -5,7 +5,7 @@ import { arrivalOf } from '../../../../src/store/crdt/arrivals.ts'
 import { number, record, text } from '../../../../src/store/crdt/data-types.ts'
 import { decodeStoreText } from '../../../../src/store/crdt/dot-store.ts'
 import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
-import { placesIn } from '../../../../src/store/support/forwarding-address.ts'
+import { placesIn } from '../../../../src/dynamo/core/move-traces.ts'
 import { siblingsOf, World } from './pages.ts'
 
 const ada = `12D3KooW${'0'.repeat(44)}`
@@ -35,6 +35,11 @@ test('two concurrent values stay, and those that they have replaced go', () => {
 test('a moved entry names its source, and its forwarding address its destination', () => {
   const moved = String.raw`[1,[[">eb1f2d1dce72",0]],[[],[[".euros",[[],[["=",[[["*ILltRkqQA",1,1799407414829,"8"]],[]]]]]],["@m",[[[">",0,1799407414977,"[\"53ae5893\",\"5813fe45\",[\"new\",\"7\"]]"]],[]]],["@w",[[["~EmczmcsKFetVubnBkDRUqZRn5KmAH2qMKpto8zJBRfmp",0,0,"0"]],[]]]]]]`
   expect(arrivalOf(decodeStoreText(moved))?.from).toEqual(['new', '7'])
+  const archived = moved.replace(String.raw`[\"new\",\"7\"]`, String.raw`null,\"d0d77dc7\"`)
+  expect(arrivalOf(decodeStoreText(archived))).toMatchObject({
+    from: undefined,
+    leftOut: ['d0d77dc7']
+  })
   expect(placesIn([{ text: '[["paid","7"]]', hybridTime: 1 }])).toEqual([['paid', '7']])
 })
 

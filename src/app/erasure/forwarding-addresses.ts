@@ -1,0 +1,65 @@
+/**
+ * Erases the *forwarding addresses* of an entry. A move leaves such a key at its source, which says
+ * where the entry went (`dynamo/core/move-traces.ts`). It has no values, but an id can be a name.
+ */
+import {
+  addressListOf,
+  isAddressList,
+  placesIn,
+  type EntryPath
+} from '../../dynamo/core/move-traces.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import type { NamesUnder } from '../members/erasing.ts'
+
+interface Address extends Pick<RangeEntry, 'key' | 'context'> {
+  /** The address's own path, and those of the addresses of the places that it names, as JSON. */
+  readonly name: string
+  readonly next: readonly string[]
+}
+
+const nameOf = ([list, id]: EntryPath): string => JSON.stringify([addressListOf(list), id])
+
+/**
+ * Deletes the address at `path`, and each one that leads there. If a job has moved from "new" to
+ * "open" and on to "done", those are two. One that it has left in another collection only expires.
+ */
+export async function eraseAddresses(
+  namesUnder: NamesUnder,
+  peer: Peer,
+  path: EntryPath
+): Promise<void> {
+  const addresses = await addressesNear(namesUnder, peer, path[0])
+  // The loop also visits the names that it adds.
+  const erased = new Set([nameOf(path)])
+  for (const place of erased)
+    for (const { name, next } of addresses) if (next.includes(place)) erased.add(name)
+  for (const { name, key, context } of addresses)
+    if (erased.has(name)) await peer.delete(key, context, majorityOf(peer).write)
+}
+
+/** The addresses in the collection of `list` and under its first scope, which is the team or user. */
+async function addressesNear(
+  namesUnder: NamesUnder,
+  peer: Peer,
+  list: string
+): Promise<readonly Address[]> {
+  const [scope = list] = /^[^:]*(?::(?:\\.|[^:])*)?/s.exec(list) ?? []
+  const addresses: Address[] = []
+  for await (const bytes of namesUnder(peer, 'lists', utf8(scope), new AbortController().signal)) {
+    const addressList = textOf(bytes) ?? ''
+    if (!isAddressList(addressList)) continue
+    let from: Uint8Array | undefined
+    do {
+      const page = await peer.range(addressList, { ...majorityOf(peer).read, from })
+      for (const { key, context, itemText, siblings } of page.entries) {
+        const name = JSON.stringify([addressList, itemText])
+        addresses.push({ key, context, name, next: placesIn(siblings).map(nameOf) })
+      }
+      from = page.next
+    } while (from !== undefined)
+  }
+  return addresses
+}

@@ -1,0 +1,102 @@
+/**
+ * The fields that a move leaves out, because the type of its destination lacks them. Say that Ada
+ * archives an expense without its amount. Ben's concurrent edit of the title can follow it, but an
+ * edit of the amount would be lost there. This file tells the two apart.
+ *
+ * A *store* is the CRDT state of an entry, a tree of nodes. Each value in it is a tuple of actor,
+ * counter, time and JSON. `dot-store.ts` lists the kinds of nodes.
+ */
+import type { DataType, DotNode } from '../api/data-types.ts'
+import {
+  childOf,
+  emptyNode,
+  isSameJson,
+  REGISTER_NODE,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import { isFieldOrKey } from './moves.ts'
+import { withoutSnapshots } from './snapshots.ts'
+import { hashOf, winnerOf } from './upgrades.ts'
+
+type Type = DataType<unknown>
+
+/** True for the name of a node that callers see, unlike metadata. */
+export const isContent = (name: string): boolean => /^[.=#+/]/.test(name)
+
+/** True if the type `to` has each field of the type `from`, at any depth. */
+export function hasAllFields(to: Type | undefined, from: Type | undefined): boolean {
+  if (from === undefined || to === from) return true
+  if (to === undefined || isLeaf(from) !== isLeaf(to)) return false
+  if (from.shape === undefined) return from.needsDots === to.needsDots
+  // The shape of a record lists its nodes. A map has the same type under any key.
+  const names = from.shape.startsWith('/') ? ['/key'] : (JSON.parse(from.shape) as string[])
+  return names.every(name => hasAllFields(to.typeAt?.(name), from.typeAt?.(name)))
+}
+
+/** Only records and maps have `typeAt`. */
+const isLeaf = (type: Type): boolean => type.typeAt === undefined
+
+/** Drops what `from` reads and `to` does not. What `from` does not know stays. */
+export function withoutLeftOut(node: DotNode, from: Type, to: Type | undefined): DotNode {
+  if (to === undefined || isLeaf(from) !== isLeaf(to)) return emptyNode
+  if (isLeaf(from))
+    return from.needsDots === to.needsDots && isSameJson(from.read(node), to.read(node))
+      ? node
+      : emptyNode
+  return withEachChild(withoutSnapshots(node), (child, name) => {
+    const inner = from.typeAt?.(name)
+    return inner === undefined ? child : withoutLeftOut(child, inner, to.typeAt?.(name))
+  })
+}
+
+/**
+ * Returns a *version* for each field of `whole` of which `part` lacks something. It is a hash of the
+ * dots and times of the missing values, so any edit of them changes it. The values themselves do not
+ * count: readers of the destination could guess a short one by its hash.
+ */
+export function leftOutVersions(whole: DotStore, part: DotStore): readonly string[] {
+  return [...whole.root.children].flatMap(([name, field]) => {
+    const missing = missingWrites(name, field, childOf(part.root, name))
+    // An old app's edit changes what an upgrade has written, and need not change its time.
+    return missing.length === 0
+      ? []
+      : hashOf(JSON.stringify([winnerOf(whole), missing])).slice(0, 8)
+  })
+}
+
+function missingWrites(name: string, node: DotNode, kept: DotNode): readonly unknown[] {
+  if (!isContent(name) || node === kept) return []
+  // Each edit of a register has a later time than the value that it replaces.
+  const own = node.values.map(([actor, counter, timeMs]) =>
+    name === REGISTER_NODE ? timeMs : [actor, counter]
+  )
+  return [
+    ...(kept === emptyNode ? own : []),
+    ...[...node.children].flatMap(([each, child]) =>
+      missingWrites(each, child, childOf(kept, each))
+    )
+  ]
+}
+
+/**
+ * Adds to `store` the fields of `other` that its `type` lacks, before the two are merged. The version
+ * vector of Ada's archived expense covers the edits of the amount that she has left out. A merge
+ * would take that for their removal.
+ */
+export function withFieldsOf(store: DotStore, type: Type, other: DotStore): DotStore {
+  return { ...store, root: completed(store.root, type, other.root) }
+}
+
+function completed(node: DotNode, type: Type, other: DotNode): DotNode {
+  if (isLeaf(type)) return node
+  const children = [...other.children].flatMap(([name, child]): [string, DotNode][] => {
+    if (!isFieldOrKey(name)) return []
+    const [own, inner] = [childOf(node, name), type.typeAt?.(name)]
+    if (inner === undefined) return own === emptyNode ? [[name, child]] : []
+    const isRemovedKey = own === emptyNode && name.startsWith('/')
+    return isRemovedKey ? [] : [[name, completed(own, inner, child)]]
+  })
+  return withChildren(node, children)
+}

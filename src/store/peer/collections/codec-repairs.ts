@@ -1,0 +1,74 @@
+/**
+ * Plans the repair of a codec's value that has missed a move (`README.md`). Such a value cannot be
+ * merged by its history. So Ben's edit becomes a sibling of the moved value, as it would have become
+ * a sibling of any concurrent write, and the application's `merge` gets both.
+ */
+import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { CodecCollectionOptions } from '../../api/collections.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { BatchDependencies } from './batch.ts'
+import { entryKey } from './collection-reads.ts'
+import { codecFormat, plain } from './formats.ts'
+import { mayForward, unlessRefused, type Repair, type Site } from './repair.ts'
+
+export type CodecSite = Site<CodecCollectionOptions<unknown>>
+
+/** The next repair that these keys need, if any. */
+export function codecRepairOf(
+  dependencies: BatchDependencies,
+  sites: readonly CodecSite[]
+): Repair | undefined {
+  const [home, rival] = sites.filter(({ siblings }) =>
+    siblings.some(({ value, hasMissedMove }) => value !== undefined && !hasMissedMove)
+  )
+  // If the addresses lead to two values, nothing tells which of them is the moved entry.
+  if (home === undefined || rival !== undefined) return undefined
+  const lastMoveTime = Math.max(
+    ...sites.flatMap(({ siblings }) => siblings.filter(({ isMove }) => isMove).map(timeOf))
+  )
+  for (const site of sites.filter(each => each !== home && each.mayWrite))
+    for (const edit of site.siblings.filter(({ hasMissedMove }) => hasMissedMove)) {
+      const repair = unlessRefused(() => forwarded(dependencies, edit, site, home, lastMoveTime))
+      if (repair !== undefined) return repair
+    }
+  return undefined
+}
+
+const timeOf = ({ hybridTime }: SiblingInfo): number => hybridTime
+
+/** Deletes `edit` at its site, and writes it beside the values at `home`, unless they cover it. */
+function forwarded(
+  dependencies: BatchDependencies,
+  edit: SiblingInfo,
+  site: CodecSite,
+  home: CodecSite,
+  lastMoveTime: number
+): Repair | undefined {
+  const { values, error } = site.format.read([edit])
+  if (error !== undefined) return undefined
+  site.format.check?.([edit])
+  const removal = { site, replaces: [edit], movesTo: home.path }
+  const { list, options, path } = home
+  const codec = plain(options.codec)
+  const bytes = codec.encode(values[0])
+  const isAtHome = home.format
+    .read(home.siblings)
+    .values.some(each => equalBytes(codec.encode(each), bytes))
+  // A forwarded edit is a new write. Where the last write wins, Ben's edit of Monday must not win
+  // over what Ada has written at the destination on Tuesday. The move itself is no such write.
+  const hasLost =
+    options.merge === 'last-write-wins' &&
+    home.siblings.some(each => timeOf(each) > Math.max(timeOf(edit), lastMoveTime))
+  if (isAtHome || hasLost) return [removal]
+  if (!home.mayWrite || !mayForward(dependencies, edit, site, home)) return undefined
+  const { collections, editor } = dependencies
+  // The move may have changed the expiry, and siblings expire together.
+  const expiresAtMs = keptExpiryMs(home.siblings)
+  const formats = collections.formats(list, options, () => codecFormat(options))
+  const writer = editor.writer(entryKey(...path), false)
+  const value = formats(path[1], expiresAtMs || Infinity).write(home.siblings, values[0], writer)
+  // One batch, whose delete waits for its put. If Ada resolved the conflict between two separate
+  // writes, the edit would be forwarded again.
+  return [removal, { site: home, replaces: [], value, expiresAtMs, keepsMoveTombstone: true }]
+}

@@ -1,0 +1,203 @@
+/**
+ * Plans the repairs that bring the replicas of a moved entry of a data type together (`README.md`).
+ * The entry's *home* is its replica with the latest move, and any other is a *stray*. There are
+ * four repairs:
+ *
+ * - A stray is merged into its home.
+ * - A stray that its home contains is deleted.
+ * - If the home's type has no room for an edit of a stray, the entry moves back to that stray.
+ * - An entry that has moved onto another entry's id moves back to its source.
+ *
+ * A repair supersedes only what it has read, and deletes only what the owners have under a later
+ * move. So any number of devices may repair at once, and stop after any write.
+ */
+import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { DataTypeCollectionOptions } from '../../api/collections.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import {
+  arrivalOf,
+  byArrival,
+  missedMoveMsOf,
+  withArrival,
+  withMissedMove
+} from '../../crdt/arrivals.ts'
+import { areOneEntry } from '../../crdt/common-history.ts'
+import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
+import { leftOutVersions, withFieldsOf } from '../../crdt/left-out-fields.ts'
+import { haveSameContent } from '../../crdt/moved-store.ts'
+import { collectionOf } from '../../crdt/moves.ts'
+import { mergeWithOriginals } from '../../crdt/originals.ts'
+import type { BatchDependencies } from './batch.ts'
+import { entryKey } from './collection-reads.ts'
+import { dataTypeFormat, plain } from './formats.ts'
+import { storeFor } from './moved-value.ts'
+import { mayForward, unlessRefused, type Repair, type RepairWrite, type Site } from './repair.ts'
+
+type Siblings = readonly SiblingInfo[]
+export type TypedSite = Site<DataTypeCollectionOptions<unknown>>
+
+/** Those siblings of a key that are one entry, and their merged CRDT state. */
+interface Replica {
+  readonly site: TypedSite
+  readonly siblings: Siblings
+  readonly store: DotStore
+}
+
+/** The keys from which the entries at this site have come, as far as they name them. */
+export function sourcesOf(site: TypedSite): readonly EntryPath[] {
+  return replicasAt(site).flatMap(({ store }) => {
+    const from = arrivalOf(store)?.from
+    return from === undefined ? [] : [from]
+  })
+}
+
+export class DataTypeRepairs {
+  readonly #dependencies: BatchDependencies
+  readonly #sites: readonly TypedSite[]
+  readonly #replicas: readonly Replica[]
+
+  constructor(dependencies: BatchDependencies, sites: readonly TypedSite[]) {
+    this.#dependencies = dependencies
+    this.#sites = sites
+    this.#replicas = sites.flatMap(replicasAt)
+  }
+
+  /** The next repair that these keys need, if any. */
+  next(): Repair | undefined {
+    const planners = [
+      (replica: Replica) => this.#joinHome(replica),
+      (replica: Replica) => this.#leaveTakenId(replica)
+    ]
+    for (const plan of planners)
+      for (const replica of this.#replicas) {
+        const write = unlessRefused(() => plan(replica))
+        if (write !== undefined) return [write]
+      }
+    return undefined
+  }
+
+  #joinHome(stray: Replica): RepairWrite | undefined {
+    const { site, siblings } = stray
+    const home = this.#replicas
+      .filter(({ store }) => areOneEntry([stray.store, store]))
+      .reduce((best, each) => (byArrival(each.store, best.store) > 0 ? each : best), stray)
+    if (home.site === site || !mayHaveMissedMove(stray)) return undefined
+    if (!hasRoomFor(home, stray)) return this.#moveBack(home, stray)
+    const mergedWith = (part: Siblings): DotStore => mergedInto(home, site, part)
+    const contained = siblings.filter(each => haveSameContent(mergedWith([each]), home.store))
+    const edits = siblings.filter(
+      each => !contained.includes(each) && mayForward(this.#dependencies, each, site, home.site)
+    )
+    if (edits.length > 0 && home.site.mayWrite) {
+      const write = this.#put(home.site, home.siblings, mergedWith(edits), edits)
+      return { ...write, keepsMoveTombstone: true }
+    }
+    if (contained.length === 0 || !site.mayWrite) return undefined
+    site.format.check?.(contained)
+    return { site, replaces: contained, movesTo: home.site.path }
+  }
+
+  /**
+   * Ada has archived an expense without its amount, and Ben has corrected just that. His edit wins
+   * over her move, as it would over a delete. So the entry moves back, with her edits.
+   */
+  #moveBack(home: Replica, stray: Replica): RepairWrite | undefined {
+    if (!hasRoomFor(stray, home) || !this.#mayMove(home, stray.site)) return undefined
+    const merged = withMissedMove(mergedInto(stray, home.site, home.siblings), undefined)
+    return this.#arrive(home, stray.site, stray.siblings, merged)
+  }
+
+  /**
+   * Offline, Ada has moved Cara's bill to table 7, where Dan has sat down meanwhile. Online, that
+   * move would have failed, so the bill goes back. Of two that have moved there, the earlier stays.
+   */
+  #leaveTakenId(moved: Replica): RepairWrite | undefined {
+    const { site, siblings, store } = moved
+    const isTaken = this.#replicas.some(
+      each => each.site === site && byArrival(each.store, store) < 0
+    )
+    const from = JSON.stringify(arrivalOf(store)?.from)
+    const source = this.#sites.find(({ path }) => JSON.stringify(path) === from)
+    if (!isTaken || source === undefined) return undefined
+    const isSourceFree = source.siblings.every(({ value }) => value === undefined)
+    const returned = carried(site, siblings, source)
+    if (!isSourceFree || !haveSameContent(returned, store) || !this.#mayMove(moved, source))
+      return undefined
+    return this.#arrive(moved, source, [], returned)
+  }
+
+  /** Throws if the collection's check does not let this user delete the replica. */
+  #mayMove({ site, siblings }: Replica, to: TypedSite): boolean {
+    site.format.check?.(siblings)
+    const mayForwardAll = siblings.every(each => mayForward(this.#dependencies, each, site, to))
+    return site.mayWrite && to.mayWrite && mayForwardAll
+  }
+
+  /** Writes `store` as a new move. That makes `moved` a stray, which a later repair deletes. */
+  #arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): RepairWrite {
+    const wallMs = this.#dependencies.editor.nowMs
+    const move = { from: moved.site.path, to: to.path, namesSource: true, wallMs }
+    return this.#put(to, replaces, withArrival(store, move), moved.siblings)
+  }
+
+  /** Encrypts and checks `store`, which has the values of `replaces` and of `brought`. */
+  #put(site: TypedSite, replaces: Siblings, store: DotStore, brought: Siblings): RepairWrite {
+    const { collections, editor } = this.#dependencies
+    const { list, options, path } = site
+    const expiresAtMs = keptExpiryMs([...replaces, ...brought])
+    const inner = { ...dataTypeFormat(options), write: () => encodeStore(store) }
+    const format = collections.formats(list, options, () => inner)(path[1], expiresAtMs || Infinity)
+    const value = format.write(replaces, undefined, editor.writer(entryKey(...path), false))
+    return { site, replaces, value, expiresAtMs }
+  }
+}
+
+/** Groups a key's siblings by entry. A key with a sibling that cannot be read has no replicas. */
+function replicasAt(site: TypedSite): readonly Replica[] {
+  const grouped = (): readonly Replica[] => {
+    let replicas: Replica[] = []
+    for (const sibling of site.siblings) {
+      const store = site.format.store?.([sibling])
+      if (store === undefined) continue
+      const related = replicas.filter(each => areOneEntry([each.store, store]))
+      const siblings = [...related.flatMap(each => each.siblings), sibling]
+      replicas = replicas.filter(each => !related.includes(each))
+      replicas.push({ site, siblings, store: site.format.store?.(siblings) ?? store })
+    }
+    return replicas
+  }
+  return unlessRefused(grouped) ?? []
+}
+
+/**
+ * False for a value with no sign of a move. Say that Dan books table 7 after Cara's booking has
+ * moved away, and a late edit of hers arrives there. The next edit merges the two bookings, and
+ * Dan's must not follow Cara's.
+ */
+function mayHaveMissedMove({ site, siblings, store }: Replica): boolean {
+  const hasTrace = (missedMoveMsOf(store) ?? arrivalOf(store)) !== undefined
+  return hasTrace || site.siblings.length > siblings.length
+}
+
+/** These siblings as an entry of the list `to`. */
+function carried(from: TypedSite, siblings: Siblings, to: TypedSite): DotStore {
+  return storeFor(withMissedMove(from.format.store?.(siblings) as DotStore, undefined), from, to)
+}
+
+/** The state of `target` with these siblings of the key `from` merged into it. */
+function mergedInto(target: Replica, from: TypedSite, siblings: Siblings): DotStore {
+  const brought = carried(from, siblings, target.site)
+  const isSameType = collectionOf(from) === collectionOf(target.site)
+  const whole = isSameType ? brought : withFieldsOf(brought, plain(from.options.of), target.store)
+  return mergeWithOriginals([target.store, whole])
+}
+
+/**
+ * True if merging `other` into `target` loses no edit. The type of `target` may lack fields, if they
+ * are still as they were when a move left them out.
+ */
+function hasRoomFor(target: Replica, other: Replica): boolean {
+  const leftOut = leftOutVersions(other.store, carried(other.site, other.siblings, target.site))
+  return leftOut.every(version => arrivalOf(target.store)?.leftOut.includes(version))
+}
