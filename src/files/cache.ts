@@ -43,6 +43,7 @@ export class Cache {
     } catch (error) {
       const isOnlyCached = row.isSent && !row.isKept
       if (diskError(error).code !== 'ERR_QUOTA' || isOnlyCached) throw error
+      // Limits of 0 bytes evict all cached files and all parts that are not in use.
       await this.#trim(0, 0)
       await this.#rows.add(row, blob)
     }

@@ -48,8 +48,9 @@ function decodeNumber(row: string, start: number): number {
 }
 
 /**
- * A text without `textEnd`, which so is a prefix of all texts that begin with it. The three lowest
- * characters have a meaning here, and are escaped.
+ * Encodes a string part without the closing `textEnd`. The result is a prefix of the encoding of
+ * every string that begins with `text`, which `startsWith` relies on. The characters 0 to 2 serve
+ * as `idMark`, `textEnd` and `escape`, so they are escaped.
  */
 function unterminatedText(text: string): string {
   return tags.string + text.replaceAll(/[\0-\x02]/g, low => escape + String(low.charCodeAt(0)))

@@ -73,7 +73,8 @@ export function serveUsersOn(
     await peer.update(erasedKey(user), mergedLockout, { ...read, ...write, signal })
     // This ends the tickets of all her devices. The lockout keeps them from getting new ones.
     await sessions.renew(user)
-    // With the order and the lock in the continuous backup, a restored back end erases her again.
+    // Once the continuous backup has the order and the lockout, a restored back end erases her
+    // again.
     await backedUp(peer)
     // Writes that her devices have sent already must arrive before the deletion, or they would
     // stay.
@@ -134,8 +135,9 @@ export function serveUsersOn(
       const data = new UserData(dependencies, user, entries)
       if (isDry) return data.survey()
       await data.mustBeReachable()
-      // Each of her teams must first agree that it can do without her. That is skipped when an
-      // erasure that has begun is repeated.
+      // Each of her teams must first agree that it can do without her. Otherwise a team's two
+      // admins could be erased at once, each seeing that the other remains. That check is skipped
+      // when an erasure that has begun is repeated.
       if (memberships !== undefined && !isForced && !(await isErased(user)))
         await prepareToLeave(memberships, user)
       return (await worker.run({ type: 'erase', user, entries })) as Erasure

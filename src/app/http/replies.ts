@@ -109,8 +109,8 @@ function streamOf(
     ended.abort()
     end()
   }
-  // `finish` also removes the listener that closes the stream when the client leaves. Closing a
-  // stream that has failed would throw.
+  // An error of the source fails the stream. `finish` must run first, since it removes the listener
+  // `leave` below. Otherwise a client that left later would close the failed stream, which throws.
   const fail = (error: unknown): never => {
     finish()
     throw error

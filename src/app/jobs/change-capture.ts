@@ -7,9 +7,10 @@
  *   (a transactional outbox), from which a back end's *worker* takes it and calls the collection's
  *   *hook*, the app's trigger.
  * - A record of the write's *depth*, which is the number of hooks in a row that have led to the
- *   write. It stops endless loops (`../derive/hook-depth.ts`). A loop can also pass through a
- *   *derived list*, which is a materialized view. A collection whose changes can reach a hook in
- *   that way is *traced*, and only its writes get this record.
+ *   write. It stops endless loops that pass through a *derived list*, a materialized view
+ *   (`../derive/hook-depth.ts`). Say that `totals` is derived from `orders`, and a hook on `totals`
+ *   writes to `orders`. The new row of `totals` must inherit the depth of that write, so the depth
+ *   is stored. A source such as `orders` is called *traced*, and only its writes get this record.
  *
  * During a deploy, servers have different models. If this server's model cannot read a change, the
  * server does not write the history record, and leaves that to a worker, through the queue.
@@ -68,7 +69,8 @@ const clocks = new WeakMap<object, { time: number }>()
 export class ChangeCapture implements WriteCapture {
   /**
    * The collections that have a hook. Traced collections are in this set too, under their
-   * `tracedName`. While it is `undefined`, the hooks are unknown, and any collection may have one.
+   * `tracedName`. A server that runs no hooks itself learns this set from the back ends. Until then
+   * the field is `undefined`, and any collection may have a hook.
    */
   hooked: ReadonlySet<string> | undefined
   readonly recorder: HistoryRecorder
@@ -139,6 +141,8 @@ export class ChangeCapture implements WriteCapture {
    */
   #sortKeyOf({ wallMs, before, after, written }: AcceptedWrite): string {
     const latest = Math.max(this.#clock.time, latestTimeOf(before))
+    // A hybrid time is a millisecond and a counter. Only whole milliseconds are used here, so
+    // `latest` is rounded up if its counter is not 0.
     const latestMsRoundedUp = wallTimeMs(latest - 1) + 1
     this.#clock.time = hybridTime(Math.max(wallMs, latestMsRoundedUp), [])
     const stamp = stampOf(after.context, written.dot.actor)
@@ -167,6 +171,7 @@ export class ChangeCapture implements WriteCapture {
       at: Math.floor(wallMs),
       // A device that sends its write again, as after a restore, gives it the same request id.
       changeId: digestOf(list, id, written.request),
+      // Names the writing device and this server. The history coalesces only changes of one source.
       source: writerOf(written.request).slice(-8) + replicaOf(written.dot.actor).slice(-8),
       sortKey: this.#sortKeyOf(write),
       before,
@@ -286,9 +291,11 @@ export class ChangeCapture implements WriteCapture {
 }
 
 /**
- * Says who has made a write. Only a page's write has `grants`. A server's write may name its author
- * as JSON, and the store's own delete of an expired value has no author, and carries the time of
- * expiry.
+ * Says who has made a write. There are three cases:
+ * - Only a page's write has `grants`, and they name its user.
+ * - A server's write may name its author as JSON, in `author`.
+ * - The store itself deletes a value that has expired. That delete has no `author`, and is
+ *   recognised by the time of expiry that it carries.
  */
 function authorOf({ grants, author, written }: AcceptedWrite): Author {
   if (grants !== undefined) return { via: 'page', user: holderOf(grants).user }

@@ -8,13 +8,15 @@
  *
  * 1. A row has the version of the team state that it shows, and never replaces a row of a higher
  *    version. So a stalled back end undoes no later change.
- * 2. The team's list shows a gain of access first, and a loss last. So no ticket gives a user more
- *    access than the other members see in that list.
+ * 2. When Ben gains access, the team's list is written before his own. When he loses access, it is
+ *    written after his own, and after his tickets are renewed. So no ticket gives him more access
+ *    than the other members see in the team's list.
  * 3. Settling is idempotent. So the remedy for a crash is to settle again.
  *
  * A *row* is an entry of one of those lists, and a row with only a `version` is a tombstone. The
  * team's list also has one row `about`, with the team's name and its open invitations. A *ticket*
- * is a user's signed access token, whose rights follow from the lists.
+ * is a user's signed access token, whose rights follow from the lists. Her own list also stores her
+ * *generation*, a number that says which team ids she may use for new teams (`#settleFounder`).
  */
 import { assert, StoreError } from '../../dynamo/core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
@@ -140,8 +142,8 @@ export class Memberships {
     // state does not have him as a member. `settle` visits only the users that the team knows, so
     // it would never remove that row. It is therefore replaced by a tombstone here.
     //
-    // The row is read before the agreement, and the tombstone gets the version that was read. If
-    // Ben joins again meanwhile, his new row has a higher version, and so survives the tombstone.
+    // The row is read before the agreement, and the tombstone gets that row's version. If Ben joins
+    // again meanwhile, his new row has a higher version, so the tombstone does not replace it.
     const list = userListOf(this.peer, change.user)
     const { value: row } = await list.get(team, this.strict)
     const outcome = await this.#agree(team, change, by, id)

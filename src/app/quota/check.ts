@@ -8,9 +8,9 @@
  * - A full account has a small *overdraft*, so that its users can still shorten their entries. Say
  *   that Ada shortens a note while Ben edits it too. Both values are stored side by side until they
  *   are merged, so her write makes the key larger. It is accepted while the overdraft lasts.
- * - A deleted key leaves a *tombstone*, which takes space for a day and is in no count. If Ben
- *   added and deleted entries in a loop, he could fill the disks without reaching his quota. So an
- *   account with too many tombstones gets no new keys.
+ * - A deleted key leaves a *tombstone*, which takes space for a day but does not count toward the
+ *   quota. If Ben added and deleted entries in a loop, he could fill the disks without reaching his
+ *   quota. So an account with too many tombstones gets no new keys.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
@@ -32,7 +32,7 @@ import { nameText } from './measure.ts'
 interface DailyUsage {
   readonly sinceMs: number
   /**
-   * The bytes of the keys that were deleted. Each stays on the disks for a day, and is in no count.
+   * The bytes of the keys that were deleted. Their tombstones do not count toward the quota.
    */
   tombstoneBytes: number
   /** What edits have added past the quota. */
@@ -108,8 +108,10 @@ export function quotaValidator(counts: Counts): Validator {
 }
 
 /**
- * True for a write that may take something away, although its key grows: a shorter value beside a
- * concurrent one, or an edit of shared text, which gets smaller only when its log is compacted.
+ * True if the user may be shortening her entry, although the write makes the stored key larger.
+ * There are two cases. Her value is at most `editBytes` longer than one that the key has, and may
+ * be stored beside a concurrent value. Or she edits shared text, which is stored as a log of edits,
+ * so that even a deletion adds bytes until that log is compacted.
  */
 function mayShrink({ key, before, written }: CheckedWrite): boolean {
   const bytes = written.value?.length ?? 0

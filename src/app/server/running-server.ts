@@ -37,10 +37,10 @@ export interface Store {
   readonly authority: string
   readonly keyMadeAtMs?: number | undefined
   /**
-   * True if the server also admits the devices that have data from an earlier key of this app. A
-   * server makes a new key when it starts on an empty folder, and the folder may be empty only
-   * because its volume is lost. As long as that is possible, this is false. Those devices would
-   * otherwise sync with the empty store, and show empty lists.
+   * True if the server also admits devices whose data is from an earlier key of this app. It is
+   * false while the server may have lost its volume. Such a server starts on an empty folder, and
+   * makes a new key. If it admitted those devices, they would sync with the empty store, and show
+   * empty lists.
    */
   readonly takesAllDevices: boolean
   readonly uploads: string

@@ -5,10 +5,10 @@
  * is deployed. But the field may also have been dropped. Say that Ben edits `colour` offline, and
  * that evening a deploy drops that field. His write must not wait for a model that will never come.
  *
- * After a rollback to an older model, the fields of the newer model look dropped too. A value that
- * is written to one of them takes effect when the newer model is deployed again. Ben could use that
- * to set a field that his role may not set. So each field is stored with the roles that may not set
- * or edit it, and those limits still apply after the field is dropped.
+ * After a rollback to an older model, the fields of the newer model look dropped too. A write to
+ * such a field is stored, and its value takes effect when the newer model is deployed again. Ben
+ * could use that to set a field that his role may not set. So each field is stored with the roles
+ * that may not set or edit it, and those limits still apply after the field is dropped.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { DataType } from '../../store/api/data-types.ts'

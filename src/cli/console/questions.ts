@@ -70,6 +70,7 @@ export interface Table {
   readonly isCurrent: boolean
 }
 
+/** One entry in detail, as the operator sees it when she opens a row. */
 export interface Opened extends Named {
   /**
    * The value for a form. It is there only if the model can read all of the entry, and JSON can
@@ -95,6 +96,7 @@ export interface Opened extends Named {
   }[]
 }
 
+/** The result of a search for an id. */
 export interface Found {
   readonly rows: readonly Row[]
   /** The user who has this address or id, if the accounts are in the store. */

@@ -3,8 +3,8 @@
  * into.
  *
  * Names are matched loosely, so the column `Due date` goes into the field `dueDate`. The flags
- * `--id`, `--rename`, `--skip` and `--type` override that. `entry` is always the description of an
- * entry's type, whose `names` are its fields.
+ * `--id`, `--rename`, `--skip` and `--type` override that. The parameter `entry` of the methods
+ * describes the type of the imported entries, and `entry.names` are the fields of that type.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { columnsMax } from './limits.ts'

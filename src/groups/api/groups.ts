@@ -15,13 +15,22 @@ export interface Group {
   readonly invite: Invite
   /** True if this device has joined by a read-only link. */
   readonly isReadOnly: boolean
-  /** True until the group's data is stored on an invited device. Its founder waits for nothing. */
+  /**
+   * True until this device has downloaded the group's data. It is false on the device that founded
+   * the group.
+   */
   readonly isWaiting: boolean
   /** True if `sync` has fetched changes since the group was last opened. */
   readonly hasNews: boolean
-  /** True while an edit or a file is only on this device, also if its tab was killed once the call resolved. */
+  /**
+   * True while an edit or a file is only on this device. An edit counts as soon as its call has
+   * resolved, even if the tab is killed right afterwards.
+   */
   readonly hasUnsentEdits: boolean
-  /** Is set if no unsent edit will leave by itself, because all are from before a removal or a viewer's role. */
+  /**
+   * Is set if all unsent edits were made before the user was removed or became a viewer. Such edits
+   * are kept on this device, and no sync sends them.
+   */
   readonly hasOnlySetAsideEdits?: boolean
   /** With the option `people`: true if the user owns the group, and so can remove others. */
   readonly isOwner?: boolean
@@ -30,7 +39,10 @@ export interface Group {
    * changes the link before that, the user needs the new link. It is false for a viewer.
    */
   readonly isJoining?: boolean
-  /** With the option `people`: true if the group has a new link without her. Her copy stays. */
+  /**
+   * With the option `people`: true if the user was removed, so that the group has a new link which
+   * she did not get. Her copy of the data stays on this device.
+   */
   readonly isRemoved?: boolean
   /**
    * Is set from `people.lockOut` until the lockout has taken effect in this group. The user tells an
@@ -60,8 +72,10 @@ export interface GroupsOptions {
   /** False keeps nothing at the relays, so `sync` has nothing to ask. @default true */
   readonly mailbox?: boolean | undefined
   /**
-   * Says that each group was founded by `create`, so that whoever joins is `invited`, as for
-   * `createPeer`. A newcomer's items in an emptied mailbox then end nobody's `isWaiting`.
+   * Says that each group was founded by `create`, so that a device which joins gets the option
+   * `invited` of `createPeer`. That matters if a relay has lost the group's data. The items that a
+   * newcomer writes there are then not mistaken for the whole group, and `isWaiting` stays true for
+   * those who still lack the data.
    * @default true for a group with people, and otherwise false
    */
   readonly invited?: boolean | undefined
@@ -187,8 +201,9 @@ export interface Groups {
   /**
    * Moves the group to a new link, with its data. Send the link of the new `invite` to those who
    * stay. The old link still opens the old mailbox, unless `peer.eraseMailbox()` was called before.
-   * With the option `people`, the owner's call erases that mailbox, and all listed members follow by
-   * themselves. Anybody else becomes the owner of the new link, and sends it by hand.
+   * With the option `people`, an owner's call erases that mailbox, and all listed members follow by
+   * themselves. If a member who is no owner makes the call, she becomes the owner of the new link,
+   * and must send it to the others by hand.
    *
    * @throws StoreError `ERR_READ_ONLY` on a device that may only read
    * @example const replaced = await groups.replaceLink(group.id)

@@ -90,6 +90,7 @@ async function wasUndone(reader: Reader, list: RecordedList, deleted: Verified):
   const scan = scanOf(list, range)
   let addsMinusDeletes = 0
   let isAddedLater = false
+  // The last argument only sizes the first page of the read.
   for await (const { id, body } of reader.records(list, range, scan, 1)) {
     if (body.type === 'added' && id > deleted.id) isAddedLater = true
     // The records come newest first. If the read reaches the delete without having met an add, the

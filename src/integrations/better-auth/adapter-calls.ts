@@ -20,8 +20,9 @@ interface CallDependencies {
   /** Resolves when what has been written would survive the loss of this machine. */
   readonly awaitBackup: () => Promise<void> | undefined
   /**
-   * Queues the sign-out of the matching session, for a server that reaches no majority now. The
-   * session is removed as soon as the server reaches a majority again (`sign-outs.ts`).
+   * Queues the sign-out of the matching session after its delete has failed, as it does on a server
+   * that reaches no majority. The session is removed as soon as the server reaches a majority again
+   * (`sign-outs.ts`).
    */
   readonly signOutLater: (where: Where) => Promise<void>
 }
@@ -135,7 +136,8 @@ export function callsOf({
 /**
  * True if a write may be answered only once the backup has it. If a restore from the backup loses a
  * session, its user only logs in again. But a revoked session must stay revoked, so its removal
- * waits for the backup.
+ * waits for the backup. The same rule holds for the tokens in `verification`. The counters in
+ * `rateLimit` never wait, and the writes of all other tables always do.
  */
 function mustAwaitBackup(table: string, isRemoval: boolean): boolean {
   if (table === 'session' || table === 'verification') return isRemoval

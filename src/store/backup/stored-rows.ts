@@ -118,7 +118,8 @@ export async function sendBlocks(
     }
     await endBlock(true)
   } catch (error) {
-    // Nothing is pruned until a snapshot succeeds, so repeated attempts would fill the bucket.
+    // The objects of a failed snapshot are deleted here. Nothing else is pruned until a snapshot
+    // succeeds, so repeated attempts would otherwise fill the bucket.
     if (!signal.aborted) await sealed.bucket.delete(objects).catch(() => undefined)
     throw error
   }

@@ -81,7 +81,8 @@ export function hooksOf(peer: object): PeerHooks {
 /**
  * Waits until the backup has this server's commits. Await it after a write of which no device keeps
  * a copy, such as the last invoice number. Otherwise, if the machine were lost, the restored server
- * could give out that number again.
+ * could give out that number again. It does not wait if there is no backup, or while the bucket is
+ * unreachable.
  */
 export function backedUp(peer: object, priority?: BackupPriority): Promise<void> | undefined {
   return hooksOf(peer).awaitBackup?.(priority)

@@ -24,7 +24,10 @@ const partsSignedMax = 16
 export function s3Parts(
   bucket: S3Bucket
 ): Pick<ExtendedStorage, 'resume' | 'unfinished' | 'abandon'> {
-  /** The oldest first. `undefined` if the credentials or the server do not allow such a listing. */
+  /**
+   * Lists the unfinished uploads under a prefix, oldest first. The result is `undefined` if the
+   * credentials or the server do not allow such a listing.
+   */
   async function uploadsOf(prefix: string): Promise<Upload[] | undefined> {
     return (await bucket.uploads(prefix))
       ?.map(element => ({

@@ -34,7 +34,8 @@ const SLACK_MIN = 3
  */
 export interface CapacityBounds {
   /**
-   * Capacity above the share. With 48 or more replicas a peer stays within 1.07 times its share.
+   * The usual slack. It keeps a peer within 1.07 times its share, if that share is at least 48
+   * replicas. For a smaller share, `SLACK_MIN` allows more.
    */
   readonly slackPerMille: number
   /**
@@ -45,19 +46,20 @@ export interface CapacityBounds {
    */
   readonly zoneSlackPerMille: number
   /**
-   * Slack when there are fewer zones than owners, so that a peer alone in its zone does not get
-   * every partition.
+   * Takes the place of `zoneSlackPerMille` when there are fewer zones than a partition has owners.
+   * It is lower, so that a peer that is alone in its zone does not get every partition.
    */
   readonly fewZonesSlackPerMille: number
   /**
-   * Slack of durable peers in a ring that also has non-durable ones. They have to take the durable
-   * copies of everything; with less slack each tab that joins would push copies around among them,
-   * and move up to 1.6 times the fewest possible copies.
+   * The least slack of a durable peer in a ring that also has tabs. The durable peers must hold the
+   * durable copies of all partitions. With less slack, each tab that joins would push copies around
+   * among them, and move up to 1.6 times the fewest possible copies.
    */
   readonly durableSlackPerMille: number
   /**
-   * Most that a peer may own, in thousandths of its share, so that its zone has a copy of
-   * everything.
+   * The upper bound of a peer's capacity, in thousandths of its share. Unlike the slacks, it
+   * includes the share itself. The peers of a small zone get more than their shares, so that the
+   * zone can hold every partition, but only up to this bound.
    */
   readonly stretchPerMille: number
 }
@@ -165,8 +167,9 @@ function shareMaxOf(share: number, fullShare: number, { stretchPerMille }: Capac
 }
 
 /**
- * Returns the slack in thousandths. It grows from the usual slack to the one for zones, as the
- * largest zone with several peers grows from a quarter to three quarters of what a zone can hold.
+ * Returns the slack in thousandths. It depends on the largest zone that has several peers. While
+ * that zone's share is below a quarter of what a zone can hold, the usual slack applies. From three
+ * quarters on, the larger slack for zones applies. In between, the slack grows linearly.
  */
 function slackPerMille(
   { zones, partitions, owners }: CapacityInput,

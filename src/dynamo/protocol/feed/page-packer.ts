@@ -35,7 +35,7 @@ export function pagesStayHere(routing: Routing): boolean {
   return isFullReplica(routing) && !routing.isDurable(routing.self)
 }
 
-/** Like `packItems`, but a page that crosses no link is packed without a search for repeats. */
+/** Like `packItems`, but skips the search for repeats if the page never leaves this peer. */
 export function packItemsAt(
   routing: Routing,
   prefix: Uint8Array,

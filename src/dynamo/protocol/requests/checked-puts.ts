@@ -98,8 +98,8 @@ const noQuorumVerdict = deferred('Too few servers answer to check this write.')
 
 export class CheckedPuts extends Machine<CheckedPutsDependencies> {
   /**
-   * Starts a put. `grants` are the permissions under which it has arrived. A member has none, and
-   * is trusted.
+   * Starts a put that the peer `client` has sent. `grants` are the permissions in its ticket. If
+   * that peer is a member of the cluster, `grants` is `undefined`, and the put is not validated.
    */
   start(
     client: PeerId,
@@ -165,7 +165,10 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const { wallMs } = this.io.now
     const before = read === noRead ? copy : mergeWithValues(copy, read.record)
     const clientHasSeenMore = (): boolean => !isAlone && !descends(before.context, seen.context)
-    // First the capture. If the owners have this write already, they have its companion too.
+    // First the write is prepared for the capture. That is skipped if the read has found the write
+    // at other owners, because its change event was committed with it there.
+    // The event needs all values of the record, and every edit that the client has seen. If some
+    // are lacking, the write is stopped for a read. That happens only once, even if the read fails.
     if (capture !== undefined && writeOf(read.record, put.request) === undefined) {
       const lacksSome = !isWhole(before) || clientHasSeenMore()
       attempt.needsReadForCapture = lacksSome && read === noRead && call.hasReadForCapture !== true
@@ -195,13 +198,17 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const mayLag = read === noRead && !isAlone
     if (move === 'closed') attempt.verdict = lateEditVerdict
     else if (validator === undefined) return true
-    // Large values have rows of their own, and only a read brings them.
+    // A record is not whole if it lacks large values, which have rows of their own. The validator
+    // cannot judge it, so the write is deferred for now. `#onAnswer` then reads the key, which
+    // brings those values, and tries again.
     else if (!isWhole(before)) attempt.verdict = noQuorumVerdict
     else {
       const ageMs = put.madeAtMs === 0 ? 0 : Math.max(wallMs - put.madeAtMs, 0)
       const after = mergeRecords(before, delta)
       attempt.verdict = validator({ key, client, grants, before, after, written, ageMs, mayLag })
     }
+    // A refusal counts only after a read from a majority. If the client has seen writes that even
+    // this read lacks, it counts only after a read from all owners.
     if (mayLag || !isWhole(before)) attempt.ownersToRead = this.#quorumOf(owners)
     else if (clientHasSeenMore()) attempt.ownersToRead = owners.length
     return attempt.verdict === undefined
@@ -214,11 +221,12 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     if (answer.status !== 'rejected') return reply(answer)
     if (attempt.needsReadForCapture) return this.#readForCapture(call, this.#quorumOf(owners))
     if (attempt.lateEdit !== undefined) return this.#askDestination(call, read, attempt.lateEdit)
-    // A retry of a put may be rejected although the write is fine, so its client is told to try
-    // again later. There are two such cases. If there is no verdict, this put was joined to an
-    // earlier attempt that was still under way here, and the rejection is that attempt's. If the
-    // read has found the write at other owners, the validator has compared the write with its own
-    // result, and its verdict must not refuse what is stored already.
+    // A retry of a put may be rejected although the write is fine. The answer `overloaded` then
+    // tells its client to try again later. There are two such cases:
+    // - There is no verdict. This put was joined to an earlier attempt that was still under way
+    //   here, and the rejection belongs to that attempt.
+    // - The read has found the write at other owners. So the record that the validator saw as
+    //   "before" had the write already, and its verdict must not refuse what is stored.
     const isRetry = verdict === undefined || writeOf(read.record, put.request) !== undefined
     if (isRetry) return reply({ ...nothingWritten, status: 'overloaded' })
     if (ownersToRead > read.owners) return this.#readAndCoordinate(call, ownersToRead)

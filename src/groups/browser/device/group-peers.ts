@@ -9,14 +9,16 @@
  * - A *storage* is the database with the group's data. A member keeps hers during a move. If she
  *   had opened the new link as a separate group before, she also has a *second storage*, which is
  *   merged into the first.
+ * - A storage is *set aside* if its unsent edits must not reach the group, because the user was
+ *   removed or made a viewer. The record marks such a storage with the field `setAsideLinks`.
  * - A *feature* is one of the options `files`, `notifications` and `history` (`features.ts`).
  * - The *founder* is the device on which the group's data began. Every other device must download
  *   that data before it shows the group as complete.
  *
  * Any tab can write a new link into the record. Each tab then brings its own peer to that link, in
- * `#checkLink`. A tab that starts at the new link and finds another tab at the old one waits until
- * that tab has done so. So `#checkLink` must not await anything that needs another tab, or each tab
- * would wait for the other.
+ * `#checkLink`. Say that tab A starts a peer at the new link, while tab B still runs the group at
+ * the old one. A then waits until B's `#checkLink` is done. So `#checkLink` must not await anything
+ * that needs another tab, or A and B would wait for each other forever.
  */
 import type { GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -93,6 +95,8 @@ export class GroupPeers {
     await this.#checkLinks(
       open => open.record.id === requested.id && !hasSameLink(open.record, requested)
     )
+    // A record with storages to merge may be of a move that release 0.9.0 has left half done.
+    // `rewrite` stores it in today's form, which is safe only while no other tab is merging.
     const record = await (storagesToMerge(requested).length > 0
       ? this.#whileMoving(requested, async () =>
           this.#completeMove(await this.#records.rewrite(requested.id))
@@ -172,10 +176,10 @@ export class GroupPeers {
   }
 
   #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
-    // An `invited` peer waits for the founder's data. Whether there is a founder depends on the
-    // link. If the link names an owner (`roster`), that owner's device has made it, and is the
-    // founder. If the app has made the link by `createInvite`, no device is the founder, so there
-    // is nobody to wait for.
+    // The peer option `invited` makes a peer wait for the founder's data, so it is set only if the
+    // group has a founder. The app may say so by its own option `invited`. Otherwise the link
+    // tells. A link with the field `roster` names an owner, whose device has made the link, and is
+    // the founder. A link that the app has made by `createInvite` has no founder to wait for.
     const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
@@ -214,10 +218,9 @@ export class GroupPeers {
   }
 
   /**
-   * Merges each second storage into the one that `peer` has opened, and deletes it. A storage with
-   * `setAsideLinks` is not merged, because its edits are from before the user's removal or her
-   * change to a viewer. Those edits are *set aside*: they are saved in the record, so that she can
-   * hand them to an owner.
+   * Merges each second storage into the one that `peer` has opened, and deletes it. A storage that
+   * is set aside is not merged. Its unsent edits are saved in the record instead, so that the user
+   * can hand them to an owner.
    *
    * Resolves to the latest record, since a feature may have changed it during the merge.
    */
@@ -272,9 +275,8 @@ export class GroupPeers {
     const record = await this.#completeMove(found)
     if (!this.#open.has(open)) return
     const { relinking } = PublicPeer.internalsOf(peer).engineLink
-    // Ben was removed and invited again, so this storage is *set aside*: its unsent edits are kept
-    // for an owner, and never sent. A further edit in that storage would never reach the group
-    // either, so the peer stops.
+    // Say that Ben was removed and invited again. The storage that his peer has open is then set
+    // aside. A further edit in that storage would never reach the group, so the peer stops.
     const isSetAside = storagesToMerge(record).some(
       left => left.setAsideLinks && left.cluster === storageLinkOf(open.record).cluster
     )

@@ -46,8 +46,8 @@ export interface GroupRecord {
    */
   readonly hasUnsentFiles?: boolean
   /**
-   * If the group has several relays, the option `files` lists here those that lack no file which
-   * another relay has.
+   * The option `files` copies (*carries*) files between the relays of a group that has several. It
+   * lists here the relays that have all files, so that it knows whether any are left to carry.
    */
   readonly carriedRelays?: readonly string[]
   /** Only the option `files` reads and writes these links. The newest link comes first. */
@@ -125,11 +125,13 @@ export class GroupRecords {
   }
 
   /**
-   * Writes a record back unchanged, but in today's stored form, so that this tab takes over a move
-   * that release 0.9.0 has left half done. Reading converts the `movingFrom` of such a record in
-   * memory (`groupFrom`). An ordinary write puts the old form back, which it finds by the identity
-   * of the array (`movingFromOnDisk`). This method copies the array, so the converted form is
-   * stored.
+   * Stores a record in today's form, so that this tab takes over a move that release 0.9.0 has left
+   * half done.
+   *
+   * That release stored `movingFrom` in another form, which a read converts in memory. An ordinary
+   * write keeps the old form on the disk, because a tab of 0.9.0 may still be working on the move.
+   * It does so whenever `movingFrom` is the very array that was read (`movingFromOnDisk`). This
+   * method copies the array, and so the converted form is stored.
    *
    * Call it only under the group's lock for moves, so that no other tab is in the middle of one.
    */

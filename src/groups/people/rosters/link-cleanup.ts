@@ -4,10 +4,11 @@
  *
  * - `eraseOldMailboxes` erases the group's data under the replaced links, which a removed person
  *   could still read.
- * - `visitForwards` keeps old announcements alive. The owner announces each link in a signed
- *   *roster*, which lies in a *register*, a mailbox that is named after her key. After a handover
- *   or a change of relays, the group uses another register. The former one is a *forward*: its last
- *   roster leads to the new one.
+ * - `visitForwards` makes sure that a member who has been away can still find the new link. The
+ *   owner announces each link in a signed *roster*. She writes it into a *register*, which is a
+ *   mailbox at a relay that is named after her key. When the group gets another owner or other
+ *   relays, its rosters go to another register. The former register is then a *forward*: its last
+ *   roster leads to the new register.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -36,8 +37,8 @@ const uploadMsMax = 60_000
 
 /**
  * Reads the group's forwards, and restores those that a relay has lost. A relay deletes a mailbox
- * that is idle. But Ben, who has been away for months, knows only the former register. So the other
- * members read it weekly.
+ * that nobody uses. But Ben, who has been away for months, knows only the former register, and
+ * needs it to find the group. So the other members read that register weekly, which keeps it alive.
  *
  * `'new'` visits only the forward that the owner's latest change has made. `'due'` visits each
  * forward whose week is over.
@@ -60,8 +61,9 @@ export async function visitForwards(
     visitedMs === undefined && currentLink !== undefined && roster?.link === currentLink
   const isDue = ({ visitedMs = 0 }: Forward): boolean => Math.abs(nowMs - visitedMs) >= everyMs
   const isWanted = which === 'new' ? isNew : isDue
-  // Any member can send her copies of the signed rosters again (`restore`). Only the signer's
-  // device has `forward.roster`, and can sign it anew where those copies do not fit (`repair`).
+  // Each member stores copies of the signed rosters, and `restore` sends those that the relay
+  // lacks. If the relay is still behind after that, `repair` signs the last roster again. Only the
+  // device that first signed it can do so, and only that device has `forward.roster`.
   const visit = async (forward: Forward): Promise<void> => {
     const { roster } = forward
     await Promise.all(
@@ -86,9 +88,10 @@ export async function visitForwards(
 /** Returns the replaced links whose mailboxes this device has undertaken to erase. */
 export function linksToErase(group: KnownGroup): readonly Invite[] {
   // `erasing` is the device's stored list of the links to erase. Ada adds the present link to it
-  // before she publishes the roster that replaces that link. Say that Ben publishes a roster at the
-  // same time, which wins, and makes her a viewer. She then cannot upload the group's data to the
-  // new mailbox, and so must not erase the old one.
+  // before she publishes the roster that replaces that link. So the list alone is not enough:
+  // - Her roster may not have taken effect, so the link that the group still uses is left out.
+  // - Ben may publish a roster at the same time, which wins, and makes her a viewer. She then
+  //   cannot upload the group's data to the new mailbox, and so must erase nothing.
   if (isReadOnly(group.invite)) return []
   return membershipOf(group).erasing.filter(({ cluster }) => cluster !== group.invite.cluster)
 }

@@ -68,7 +68,8 @@ export class MailboxRoutes {
   /**
    * Runs `work` for a call on a socket, if it passes the checks of a request. Otherwise it rejects.
    * An `'event'` is news that the relay pushes by itself. The member has made no request for it, so
-   * only `admit` is asked.
+   * only `admit` is asked. With `'queue'` a member joins the mailbox's queue of writers, which is
+   * checked like a write.
    */
   async guard<Result>(
     caller: Caller & SharedTransfer,

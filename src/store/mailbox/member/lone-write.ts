@@ -4,8 +4,8 @@
  * write of a member who wrote once and never returned.
  *
  * A *mailbox* is the group's log at a relay. It consists of signed *segments*, and its *listing* is
- * their names. Each segment signs the listing before it, and has a *summary* of the mailbox as a
- * whole.
+ * their names. Each segment signs the listing before it. It also has a *summary*, which tells
+ * whether the mailbox as a whole has all of the group's data, and whether it was erased.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import {

@@ -24,7 +24,7 @@ export const libraryVersion = '0.11.0'
  * session. `ended` says that the shared peer has ended, and whether `forget` has deleted its data.
  */
 export type Announcement =
-  /** `advanced`: the start of the peer takes long, and has made progress. */
+  /** With `advanced`, the leader tells the waiting tabs that its slow start is making progress. */
   | { readonly type: 'hello' | 'advanced' }
   | {
       readonly type: 'leader'

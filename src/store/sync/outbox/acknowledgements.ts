@@ -16,10 +16,13 @@
  * was sent without waiting in the outbox.
  *
  * The sender (`sender.ts`) calls this class, and so does `../requests/write.ts` after a direct
- * write. `#steps` gives access to the rest of the outbox (`outbox-steps.ts`), and has nothing to do
- * with the *steps* of `isRetainedStep`, which are writes. An entry's `name` is its key as a string.
- * Its `seen` is its causal context, and `follows` has the request ids of the writes that it
- * supersedes and that had no dot when it was made.
+ * write. `#steps` is the rest of the outbox, as an interface (`outbox-steps.ts`).
+ *
+ * Three fields of an entry matter here:
+ * - `name` is its key as a string.
+ * - `seen` is its causal context.
+ * - `follows` has the request ids of the writes that it supersedes, but that had no dot yet when
+ *   the entry was made. The entry of "tea" follows "milk".
  */
 import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -38,7 +41,8 @@ import { stampReceipt } from './retention.ts'
  * True for a delivered *step*, which is a write that the servers must validate by itself, and not
  * coalesced with the next (`coalescing.ts`). Say that Ben adds a report as a draft, and then hands
  * it in. A server that was restored from a backup must see both writes again, in that order. So a
- * step stays in the outbox even when a later write has superseded it.
+ * step stays in the outbox even when a later write has superseded it. (These steps have nothing to
+ * do with the field `#steps` below.)
  */
 const isRetainedStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
   endsStep && stage === 'delivered' && receipt?.isRetained === true
@@ -78,7 +82,8 @@ export class Acknowledgements {
 
   /**
    * Call when the owners have acknowledged the entry's write, which may also be a direct write.
-   * `wasSent` is true if an earlier attempt may have been stored.
+   * `wasSent` is true if the entry was sent before this attempt, so that the owners may have stored
+   * it then.
    */
   apply(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
     this.#steps.invariants.mustHold()
@@ -120,7 +125,7 @@ export class Acknowledgements {
     // does not say what the key holds now.
     if (!isRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
     // The sender reads the key next: to see whether a server has got a `held` write, or to learn
-    // what has become of a repeated write.
+    // what has become of a repeated write. `false` tells `wake` that the read is not urgent.
     if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)
     else if (isRepetition && this.#steps.isDevice) this.#steps.sender.verifySoon(entry)
     this.#steps.storeAndShow(entry)
@@ -154,10 +159,12 @@ export class Acknowledgements {
   }
 
   /**
-   * Fills in the receipt (`entry-state.ts` explains its flags), and moves the entry on. A write *is
-   * at risk* if this peer is not durable. Such a write is retained, unless the peer's own replica
-   * has it. It is `held` if the cluster has servers, none of them has acknowledged it, and the
-   * outbox has to see to it that one gets it (`needsOutbox`).
+   * Fills in the receipt (`entry-state.ts` explains its flags), and moves the entry to its next
+   * stage. On a durable peer that is always `delivered`. On any other peer the write is *at risk*,
+   * and two more rules apply:
+   * - A device retains the write, unless its own replica has it.
+   * - The entry is `held` if the cluster has servers, none of them has acknowledged the write, and
+   *   it is the outbox's job to get it to one (`needsOutbox`).
    */
   #becomeHeldOrDelivered(
     entry: OutboxEntry,
@@ -228,6 +235,8 @@ export class Acknowledgements {
   /** Call when a server has a `held` write, which is then delivered. */
   reachedServer(entry: OutboxEntry, receipt: Receipt): void {
     this.#steps.entries.move(entry, new Delivered(receipt))
+    // After a repetition the local view has cached nothing, and shows the write from this entry
+    // alone. A read of the key gives the view its copy.
     if (entry.standsInForCachedCopy) this.#steps.sender.verifySoon(entry)
     this.#steps.storeAndShow(entry)
     this.#steps.forgetOldest()

@@ -3,8 +3,8 @@
  * from `peer.outbox()` and `peer.refused()`. It also has the outbox's error messages.
  *
  * A *refused* write is one that the key's owners will not take, and that stays on the device until
- * the app retries or discards it. The app may be in another tab than the outbox, so what is made
- * here for those two calls is plain data.
+ * the app retries or discards it. The app may run in another tab than the outbox. So the results of
+ * those two calls are plain data, which can be sent between tabs.
  */
 import { isAddressKey } from '../../../dynamo/core/move-traces.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'

@@ -27,7 +27,10 @@ import type { Receipt } from './entry-state.ts'
 
 type Dependencies = Pick<Run, 'clock' | 'protocol'>
 
-/** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
+/**
+ * For this long after its acknowledgement, a write is safe to show in the local view. It is half of
+ * the shortest grace period that a cluster may have, so no later delete can have been reaped.
+ */
 const recentMs = tombstoneGraceMsMin / 2
 /**
  * The longest that a continuous backup is taken to lag: several times what a commit takes to reach
@@ -83,16 +86,21 @@ export function isRetainedForRestore(
 }
 
 /**
- * True if a retained write is so young that the server's continuous backup may still lack it. It is
- * always false for a *dependent* write, which is one that waits for all earlier work of its device
- * (`dependent-writes.ts`).
+ * True if a retained write is so young that the server's continuous backup may still lack it. The
+ * device then keeps the write even if another has superseded it, since a restore could lose both.
+ *
+ * It is always false for a *dependent* write, such as an app's action. The device logs those in a
+ * separate journal, from which they are sent again after a restore (`journal.ts`).
  */
 export function mayNotBeBackedUp(dependencies: Dependencies, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(dependencies.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
   return ageMs < backupLagMs && isRetainedForRestore(dependencies, entry) && !entry.isDependent
 }
 
-/** True if a retained write is older than any backup that should be restored. */
+/**
+ * True if a client may forget a write that it has kept for a restore. The write must be too old to
+ * show, and at least `retainedWriteMsMin` old, so that any recent backup has it.
+ */
 export function isOutlived(dependencies: Dependencies, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(dependencies.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
   return ageMs >= retainedWriteMsMin && mayHaveBeenReaped(dependencies, entry)

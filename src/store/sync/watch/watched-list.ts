@@ -3,7 +3,16 @@
  * loaded, complete and followed.
  *
  * A *span* is an interval of keys (`../local/spans.ts`). A *window* is the result of one live query
- * on the list (`range-window.ts`). A *name* is a key as a string.
+ * on the list (`range-window.ts`). A *name* is a key as a string. An item *shows a value* if the
+ * app sees one for it, which is not so for a deleted item.
+ *
+ * Say that Ada opens a chat while she is offline. Three things can be true of a span of it:
+ * - It is *loaded* once this device's copies of its messages have been read from the disk into
+ *   memory. The owners may have further messages.
+ * - It is *complete* if the device had all of its messages at some moment, such as yesterday. Only
+ *   then can a window there say that it shows a whole state of the list.
+ * - It is *followed* once Ada is online again, the owners have sent all its messages, and the feed
+ *   brings their changes. A followed span is also loaded and complete.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -25,9 +34,9 @@ export class WatchedList {
   readonly list: Uint8Array
   readonly items: WatchedItems
 
-  /** The spans in which all that this device has is in memory. */
+  /** The spans whose items need no further read from this device's disk. */
   loaded: readonly Span[] = []
-  /** The spans in which no item is missing. Each may have been read at a different time. */
+  /** The spans that had all their items at some moment, which may differ from span to span. */
   complete: readonly Span[] = []
   /** The spans that the feed keeps up to date. */
   followed: readonly Span[] = []
@@ -146,7 +155,8 @@ export class WatchedList {
    * Call when somebody else has written this item. Say that the device has all messages of a chat
    * up to 99, and now reads number 199 alone. It may have missed those in between. So if the item
    * is new here, the complete span around it is cut short before it. That is not needed within the
-   * `current` spans, where a live feed brings every new item.
+   * `current` spans. Those are the followed spans of a feed that is live right now, and so brings
+   * every new item.
    */
   recordArrival(name: string, current: readonly Span[]): void {
     const record = this.items.all.get(name)?.record
@@ -168,7 +178,9 @@ export class WatchedList {
 
 /**
  * The parts of complete spans that lie within `bounds`. Parts of two spans are not joined, because
- * each span was complete at a different moment.
+ * each span was complete at a different moment. A device that had all of A to M on Monday, and all
+ * of N to Z on Friday, may lack an item B from Wednesday. Joined, the spans would pass for a whole
+ * state that the list never had.
  */
 function eachWithin(complete: readonly Span[], bounds: readonly Span[]): readonly Span[] {
   return complete.flatMap(span => intersection([span], bounds))
