@@ -28,6 +28,18 @@ type Fields = Readonly<Record<string, unknown>>
 const nameOf = (type: DataType<unknown>, field: string): string =>
   `.${type.typeOf?.(field)?.storedName ?? field}`
 
+/** What the trials of one `upgrade` have found so far. */
+interface Findings {
+  readonly type: DataType<unknown>
+  readonly version: number
+  /** The fields that had another value than their default in some trial. */
+  readonly filled: Set<string>
+  /** The node names of the sources, by the version of the old app. */
+  readonly sources: ReadonlyMap<number, Set<string>>
+}
+
+const findingsByUpgrade = new WeakMap<object, Findings>()
+
 /** The store, which lists the sources of this `upgrade` to its version. */
 export function withSources<Value>(
   type: DataType<Value>,
@@ -37,17 +49,49 @@ export function withSources<Value>(
   const { version, root } = store
   if (version < 2 || childOf(root, SOURCES_NODE).values.some(each => each[TIME] === version))
     return store
-  // An upgrade from the first version takes every step, so it stands for the versions in between.
-  const lists = [...new Set([1, version - 1])].map((from): Dotted => {
-    const names = type.fieldAt
-      ? fieldsReadBy(
-          fields => upgrade(fields as Value, from) as Fields,
-          () => type.read(root) as Fields
-        ).map(field => nameOf(type, field))
-      : ['']
-    return [[from, ...names].join('\n'), from, version, '0']
-  })
+  const lists = [...sourcesOf(type, store, upgrade)].map(([from, names]): Dotted => [
+    [from, ...[...names].sort()].join('\n'),
+    from,
+    version,
+    '0'
+  ])
   return { ...store, root: withChildren(root, [[SOURCES_NODE, leafOf(...lists)]]) }
+}
+
+/**
+ * Sources belong to the function, so one entry's trials serve all others. But a function may read
+ * `dollars` only in a bill that has some. So an entry is tried too if it fills a field that no
+ * earlier one has filled, which happens at most once for each field.
+ */
+function sourcesOf<Value>(
+  type: DataType<Value>,
+  { version, root }: DotStore,
+  upgrade: (value: Value, version: number) => Value
+): Findings['sources'] {
+  // An upgrade from the first version takes every step, so it stands for the versions in between.
+  const oldVersions = [1, version - 1]
+  if (type.fieldAt === undefined) return new Map(oldVersions.map(from => [from, new Set([''])]))
+  const known = findingsByUpgrade.get(upgrade)
+  const findings =
+    known?.type === type && known.version === version
+      ? known
+      : {
+          type,
+          version,
+          filled: new Set<string>(),
+          sources: new Map(oldVersions.map(from => [from, new Set<string>()]))
+        }
+  findingsByUpgrade.set(upgrade, findings)
+  const read = (): Fields => type.read(root) as Fields
+  const newlyFilled = Object.entries(read()).filter(
+    ([field, value]) => !findings.filled.has(field) && !isSameJson(value, type.fallbackOf?.(field))
+  )
+  if (findings === known && newlyFilled.length === 0) return findings.sources
+  for (const [field] of newlyFilled) findings.filled.add(field)
+  for (const [from, names] of findings.sources)
+    for (const field of fieldsReadBy(fields => upgrade(fields as Value, from) as Fields, read))
+      names.add(nameOf(type, field))
+  return findings.sources
 }
 
 /**

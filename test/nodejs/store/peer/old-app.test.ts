@@ -70,7 +70,24 @@ test.each(Object.entries(upgrades))(
   }
 )
 
-test('nor does a batch, a move or an undo get an old app past that', async () => {
+test('new entries cost no further calls of upgrade, unless they fill another field', async () => {
+  let calls = 0
+  const { his, hers } = await start(bill => {
+    calls++
+    return bill.isChecked ? inCents(bill) : bill
+  })
+  const bill = { euros: 1, state: 'open', isChecked: false, cents: 0, label: '' }
+  await hers.put('first', bill)
+  const callsOfFirst = calls
+  for (let euros = 2; euros < 6; euros++) await hers.put(`${euros}`, { ...bill, euros })
+  expect(calls).toBe(callsOfFirst)
+  await hers.put('checked', { ...bill, isChecked: true, cents: 100 })
+  await expect(his.update('checked', old => old && { ...old, euros: 2 })).rejects.toMatchObject({
+    code: 'ERR_STORE_VERSION'
+  })
+})
+
+test('no batch, move or undo gets an old app past a refusal', async () => {
   const { ben, his, hers } = await start(inCents)
   await hers.update('paint', bill => bill && { ...bill, label: 'seen' })
   const corrected = { ...paint, euros: 80 }
