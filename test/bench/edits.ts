@@ -7,46 +7,42 @@
  */
 import { parseArgs } from 'node:util'
 import type * as Nodejs from '../../src/entry/nodejs.ts'
-import type { SiblingInfo } from '../../src/store/api/requests.ts'
+import { createPeer } from '../../src/entry/nodejs.ts'
+import { testCluster } from '../../src/entry/testing.ts'
 import { entryOfRelease } from '../setup/release-sources.ts'
 import { median, printTable } from '../setup/table.ts'
-import { today, type Release } from '../unit/store/crdt/conflict-histories.ts'
+import { today } from '../unit/store/crdt/conflict-histories.ts'
 import { oldRelease } from '../unit/store/crdt/old-pages.ts'
-import { requestOf } from '../unit/store/crdt/pages.ts'
+import { bytesAfter, changes, milk, typeOf } from '../unit/store/crdt/stored-sizes.ts'
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '7' } } })
 const rival = '827ddbd4'
 const entries = 10_000
 const edits = 5000
 
-const typeOf = ({ flag, number, record, text }: Pick<typeof Nodejs, TypeName>) =>
-  record({ title: text(), price: number(), isDone: flag() })
-type TypeName = 'flag' | 'number' | 'record' | 'text'
-const milk = { title: 'Oat milk', price: 249, isDone: false }
-type Item = typeof milk
+/** The bytes of an entry that a `peer` has just created. */
+async function newBytesAt(peer: Nodejs.Peer, id: string): Promise<number> {
+  await peer.collection('u', { of: typeOf(today.types) }).put(id, milk)
+  return (await peer.get(['u', id])).values[0]?.length ?? 0
+}
 
-const changes: readonly ((item: Item, visit: number) => Item)[] = [
-  item => ({ ...item, isDone: !item.isDone }),
-  (item, visit) => ({ ...item, title: `Milk ${visit}` }),
-  (item, visit) => ({ ...item, price: 200 + (visit % 97) })
-]
-
-/** The bytes of an entry after so many `visits` of some `devices`, which edit so many `fields`. */
-function bytesAfter(release: Release, visits: number, devices: number, fields: number): number {
-  const random = { bytes: (length: number) => crypto.getRandomValues(new Uint8Array(length)) }
-  const format = release.dataTypeFormat({ of: typeOf(release.types) })
-  let siblings: SiblingInfo[] = []
-  for (let visit = 0; visit <= visits; visit++) {
-    const peerId = `12D3KooW${String(visit % devices).repeat(44)}`
-    const actors = new release.Actors({ peerId, hasRefused: false }, random)
-    const old = format.read(siblings).value
-    const item = old === undefined ? milk : (changes[visit % fields]?.(old, visit) ?? old)
-    const writer = actors.writer('milk', Date.now() + visit * 60_000, old === undefined)
-    const value = format.write(siblings, item, writer)
-    const requestId = requestOf(String(visit))
-    siblings = [{ value, dot: 'ab', requestId, writer: peerId } as SiblingInfo]
+/** A new entry on real peers of each kind. Its size in 0.10.0 depends on neither peer nor id. */
+async function rowsOfNewEntries(): Promise<readonly string[][]> {
+  const testing = await testCluster()
+  await using member = await createPeer({ cluster: 'group', storage: 'memory', n: 'all' })
+  const peers = {
+    'in a ring': testing.server,
+    'on a client': await testing.device(),
+    'in a group': member
   }
-  return siblings[0]?.value?.length ?? 0
+  const rows = []
+  for (const [place, peer] of Object.entries(peers)) {
+    const sizes = await Promise.all(['milk', crypto.randomUUID()].map(id => newBytesAt(peer, id)))
+    const theirs = bytesAfter(oldRelease, 0, 1, 1)
+    rows.push(rowOf(`bytes when it is new, ${place}`, Math.max(...sizes), theirs))
+  }
+  await testing.stop()
+  return rows
 }
 
 async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
@@ -96,7 +92,7 @@ const timeRow = (title: string, figure: 0 | 1): string[] => {
 printTable(
   ['', 'today', '0.10.0', 'ratio'],
   [
-    sizeRow('bytes when it is new', 0, 1, 1),
+    ...(await rowsOfNewEntries()),
     sizeRow('bytes after 100 visits that tick it', 100, 1, 1),
     sizeRow('bytes after 1,000 such visits', 1000, 1, 1),
     sizeRow('bytes after 100 visits of two devices, to all fields', 100, 2, 3),

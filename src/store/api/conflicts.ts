@@ -5,7 +5,7 @@ export interface WrittenValue<Value = unknown> {
   readonly value: Value
   /**
    * The writer's `peerId`. It is missing for a value of an upgrade or of a release before 0.11.0.
-   * It may be for one that the entry was created with, if its id is a UUID or that peer has left.
+   * It may be missing after such a release has edited the entry.
    */
   readonly writer?: string
   /** In milliseconds since 1970, by the writer's clock. */

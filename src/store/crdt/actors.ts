@@ -32,8 +32,8 @@ import type { Random } from '../../dynamo/ports/random.ts'
 import type { Resolution } from '../api/conflicts.ts'
 import type { Dotted, NewValue } from '../api/data-types.ts'
 import { utf8 } from '../support/text.ts'
-import { Runs } from './stamps.ts'
-import { hasRandomId, tagOfPeer } from './writers.ts'
+import { bylineOf, tagOfPeer } from './bylines.ts'
+import { Runs, tagOf } from './stamps.ts'
 
 export interface EditDot {
   readonly actor: string
@@ -44,8 +44,6 @@ export interface EditDot {
 export interface Writer {
   /** The peer that makes the edit. It is missing if no user makes it. */
   readonly peerId?: string
-  /** True if an entry that this edit creates lists that peer among its writers (`writers.ts`). */
-  readonly listsCreator?: boolean
   /** The prefix of the names of this device's actors. */
   readonly device: string
   /** How many actors of this device the value must keep apart (`retirement.ts`). */
@@ -59,8 +57,10 @@ export interface Writer {
   readonly isPut: boolean
   /** The conflicts that the edit ends. */
   readonly resolution?: Resolution | undefined
-  /** Stamps a register's value, in an entry of this schema version (`stamps.ts`). */
-  readonly stamp?: (value: NewValue, version: number) => Dotted
+  /** Stamps a register's value (`stamps.ts`), in an entry of this schema version, or a new one. */
+  readonly stamp?: (value: NewValue, version: number, isNewEntry: boolean) => Dotted
+  /** The bylines of the stamps that this edit has made (`bylines.ts`). */
+  readonly bylines?: ReadonlySet<string>
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined
   /**
@@ -123,18 +123,12 @@ export class Actors {
   readonly #peer: ActingPeer
   readonly #random: Random
   readonly #retiresLate: boolean
-  readonly #isKnownToReaders: boolean
   readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
   readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
   readonly #runs: Runs
   #edits = 0
 
-  constructor(
-    peer: ActingPeer,
-    random: Random,
-    { retiresLate = false, isKnownToReaders = true } = {}
-  ) {
-    this.#isKnownToReaders = isKnownToReaders
+  constructor(peer: ActingPeer, random: Random, { retiresLate = false } = {}) {
     this.#retiresLate = retiresLate
     this.#peer = peer
     this.#random = random
@@ -183,12 +177,20 @@ export class Actors {
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
     const number = ++this.#edits
-    const tag = tagOfPeer(this.#peer.peerId)
+    const { peerId } = this.#peer
+    const bylines = new Set<string>()
+    const stamp: Writer['stamp'] = (value, version, isNewEntry) => {
+      const stamped =
+        (isNewEntry ? this.#runs.stampFirst(number, version, value) : undefined) ??
+        this.#runs.stamp(tagOfPeer(peerId), number, version, value)
+      bylines.add(bylineOf(peerId, tagOf(stamped)))
+      return stamped
+    }
     return {
       number,
-      stamp: (value, version) => this.#runs.stamp(tag, number, version, value),
-      peerId: this.#peer.peerId,
-      listsCreator: !this.#isKnownToReaders && !hasRandomId(entry),
+      stamp,
+      bylines,
+      peerId,
       device,
       actorsMax,
       retiresLate: this.#retiresLate,

@@ -6,11 +6,12 @@ import type { Random } from '../../dynamo/ports/random.ts'
 import type { Conflict } from '../api/conflicts.ts'
 import type { DataType, Dotted } from '../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
+import { bylineOf, tagOfPeer } from './bylines.ts'
 import { registerAt, type Ending } from './conflicts.ts'
 import { childOf, latest, REGISTER_NODE, TIME, type DotStore } from './dot-store.ts'
 import { edited } from './edit.ts'
 import { Runs } from './stamps.ts'
-import { tagOfPeer, withWriters } from './writers.ts'
+import { withWriters } from './writers.ts'
 
 export type Loser = Omit<Conflict, 'shown'>
 
@@ -51,6 +52,6 @@ export function withLosers(
   const after = edited(type, store, store.version, value, { ...writer, endings })
   return withWriters(
     after,
-    losers.map(loser => loser.writer)
+    losers.flatMap(loser => (loser.writer === undefined ? [] : bylineOf(loser.writer)))
   )
 }

@@ -5,6 +5,7 @@
  */
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
+import { isStoredStamp, type PlainNode } from './compact-stamps.ts'
 import { isUnset } from './conflicts.ts'
 import {
   ACTOR,
@@ -12,8 +13,8 @@ import {
   emptyNode,
   JSON_TEXT,
   parsed,
-  plainOf,
   REGISTER_NODE,
+  storedTree,
   WRITERS_NODE,
   type DotStore
 } from './dot-store.ts'
@@ -66,13 +67,16 @@ export function malformedIn(
   return misfits
 }
 
-/** The bytes of a store's stamps, and of its list of writers. */
+/** The stored bytes of a store's stamps, and of its list of writers. */
 export function stampBytes({ root }: DotStore): number {
-  const inNode = ({ values, children }: DotNode): number =>
-    values.reduce((sum, value) => sum + (isStamped(value) ? value[ACTOR].length : 0), 0) +
-    [...children.values()].reduce((sum, child) => sum + inNode(child), 0)
-  const writers = root.children.get(WRITERS_NODE)
-  return inNode(root) + (writers ? JSON.stringify([WRITERS_NODE, plainOf(writers)]).length : 0)
+  const inChild = (name: string, [values, children]: PlainNode): number => {
+    const stamps =
+      name === REGISTER_NODE ? values.map(([actor]) => actor).filter(isStoredStamp) : []
+    return children.reduce((sum, child) => sum + inChild(...child), stamps.join('').length)
+  }
+  const tree = storedTree(root)
+  const writers = tree[1].find(([name]) => name === WRITERS_NODE)
+  return inChild('', tree) + (writers ? JSON.stringify(writers).length : 0)
 }
 
 /** A register's values around a write. `original` has them as they were before an upgrade. */
@@ -97,5 +101,3 @@ export function changesValues(
   const lost = missingFrom(after, liveValues(before))
   return gained.some(isEdit) || lost.some(value => isEdit(value) && !isConverted(value))
 }
-
-/** An entry as a reader gets it. */

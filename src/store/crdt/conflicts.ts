@@ -24,17 +24,9 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { editedKey } from './edited-key.ts'
-import {
-  hasPast,
-  hasSeenResult,
-  isStamped,
-  liveValues,
-  replacing,
-  tagOf,
-  versionOf
-} from './stamps.ts'
+import { hasPast, hasSeenResult, isStamped, liveValues, replacing, versionOf } from './stamps.ts'
 import { upgradersOf, upgradeTimeOf } from './upgrades.ts'
-import { tagOfPeer, writersOf } from './writers.ts'
+import { bylinesOf, writerOf } from './writers.ts'
 
 type Path = readonly string[]
 
@@ -70,20 +62,18 @@ export function mayHaveConflicts(node: DotNode): boolean {
   return false
 }
 
-/** The conflicts of an entry. `peerIds` may name writers that the store itself does not list. */
+/** The conflicts of an entry. */
 export function conflictsIn<Value>(
   type: DataType<Value>,
   store: DotStore,
-  convert: Convert,
-  peerIds: readonly (string | undefined)[]
+  convert: Convert
 ): Conflicts<Value> | undefined {
-  const writers = writersOf(store, peerIds)
+  const bylines = bylinesOf(store)
   const authorshipOf = ({ writes }: Candidate): Partial<Authorship> & { wallTimeMs: number } => {
-    const tag = writes.filter(isStamped).map(tagOf)[0]
-    const [writer, namesake] = writers.filter(peerId => tagOfPeer(peerId) === tag)
-    const isKnown = writer !== undefined && namesake === undefined
+    const stamped = writes.find(isStamped)
+    const writer = stamped && writerOf(stamped, bylines)
     const wallTimeMs = Math.max(writes[0][TIME], upgradeTimeOf(store, writes[0]))
-    return { ...(isKnown && { writer }), wallTimeMs }
+    return { ...(writer !== undefined && { writer }), wallTimeMs }
   }
   const byField = new Map<string, Conflict[]>()
   for (const register of registersIn({ type, node: store.root, path: [], nodeNames: [] })) {

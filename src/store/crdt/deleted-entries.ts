@@ -30,11 +30,14 @@ import {
 } from './dot-store.ts'
 import { isRecent, topOf, type EntryContext } from './moves.ts'
 import { isStamped, liveValues } from './stamps.ts'
-import { withWriters, writersOf } from './writers.ts'
+import { bylinesOf, withWriters } from './writers.ts'
 
 /** The cache of deleted entries, as the format of one entry uses it. */
 export interface EntryUndo {
-  noteDelete(store: DotStore, bytes: number): void
+  /** `expiresAtMs` is 0 for an entry that does not expire. */
+  noteDelete(store: DotStore, bytes: number, expiresAtMs: number): void
+  /** The expiry of the entry that this page has just deleted, if it had this value. */
+  expiryOf(value: unknown): number | undefined
   /** The entry as this page has last deleted it. */
   deleted(): DotStore | undefined
   /** One batch deletes the entry and writes it anew. That is deliberate, and so no undo. */
@@ -51,6 +54,7 @@ export interface EntryUndo {
 interface Deleted {
   readonly store: DotStore
   readonly bytes: number
+  readonly expiresAtMs: number
   readonly atMs: number
   /** The number of this page's first edit of the entry since. Only that one can be an undo. */
   nextEdit?: number
@@ -62,27 +66,35 @@ export class DeletedEntries {
   #bytes = 0
 
   of(site: EntryContext, type: DataType<unknown>): EntryUndo {
+    const justDeleted = (): Deleted | undefined => {
+      const deleted = this.#byPath.size === 0 ? undefined : this.#byPath.get(topOf(site).path)
+      return deleted !== undefined && isRecent(deleted.atMs, site.nowMs()) ? deleted : undefined
+    }
     const undoneBy = ({ number }: Writer): DotStore | undefined => {
       // A plain register is set anew: Ada clears her status, and then chooses the same one again.
-      if (this.#byPath.size === 0 || (!type.needsDots && type.typeOf === undefined))
-        return undefined
-      const deleted = this.#byPath.get(topOf(site).path)
-      if (deleted === undefined || !isRecent(deleted.atMs, site.nowMs())) return undefined
+      const isPlainRegister = !type.needsDots && type.typeOf === undefined
+      const deleted = isPlainRegister ? undefined : justDeleted()
+      if (deleted === undefined) return undefined
       deleted.nextEdit ??= number
       return deleted.nextEdit === number ? deleted.store : undefined
     }
     return {
-      noteDelete: (store, bytes) => {
+      noteDelete: (store, bytes, expiresAtMs) => {
         const { path } = topOf(site)
         this.#forget(path)
         if (this.#bytes > deletedEntriesBytesMax)
           for (const oldest of this.#byPath.keys())
             if (this.#bytes > deletedEntriesBytesMax / 2) this.#forget(oldest)
-        this.#byPath.set(path, { store, bytes, atMs: site.nowMs() })
+        this.#byPath.set(path, { store, bytes, expiresAtMs, atMs: site.nowMs() })
         this.#bytes += bytes
       },
       deleted: () =>
         this.#byPath.size === 0 ? undefined : this.#byPath.get(topOf(site).path)?.store,
+      expiryOf: value => {
+        const deleted = justDeleted()
+        const isPutBack = deleted?.expiresAtMs && isSameJson(type.read(deleted.store.root), value)
+        return isPutBack ? deleted.expiresAtMs : undefined
+      },
       noteReset: () => this.#forget(topOf(site).path),
       revivedIn: (current, value, writer) => {
         const old = undoneBy(writer)
@@ -110,7 +122,7 @@ export class DeletedEntries {
         const takesDots = writer.isPut && !old.root.children.has(UPGRADES_NODE)
         const seen = takesDots ? new Map([...after.seen, ...old.seen]) : after.seen
         const root = restored(after.root, old.root, takesDots)
-        return withWriters({ ...after, seen, root }, writersOf(old))
+        return withWriters({ ...after, seen, root }, bylinesOf(old))
       }
     }
   }

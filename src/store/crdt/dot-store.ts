@@ -32,6 +32,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
 import { kindOf, textOf, utf8 } from '../support/text.ts'
 import type { Dotted, DotNode } from '../api/data-types.ts'
+import { compactStamps, expandStamps, type PlainNode } from './compact-stamps.ts'
 
 // The positions in a value's tuple.
 export const ACTOR = 0
@@ -40,7 +41,7 @@ export const TIME = 2
 export const JSON_TEXT = 3
 
 // The nodes of the table above whose names are fixed.
-export const REGISTER_NODE = '='
+export { REGISTER_NODE, WRITERS_NODE } from './compact-stamps.ts'
 export const COUNTER_NODE = '#'
 export const REMOVALS_NODE = '-'
 export const SNAPSHOTS_NODE = '?'
@@ -50,7 +51,6 @@ export const ORIGINAL_NODE = '<'
 export const ATTEMPTS_NODE = '@'
 export const MOVES_NODE = '@m'
 export const SOURCES_NODE = '@u'
-export const WRITERS_NODE = '@w'
 export const FINGERPRINTS_NODE = '~'
 
 export interface DotStore {
@@ -173,10 +173,17 @@ export function encodeStore(store: DotStore): Uint8Array {
 }
 
 export function textOfStore({ version, seen, root }: DotStore): string {
-  return JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), plainOf(root)])
+  return JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), storedTree(root)])
 }
 
-export function plainOf({ values, children }: DotNode): unknown {
+/** The tree of a store as it is stored, with its stamps in their short spelling. */
+export function storedTree(root: DotNode): PlainNode {
+  const plain = plainOf(root)
+  compactStamps(plain)
+  return plain
+}
+
+export function plainOf({ values, children }: DotNode): PlainNode {
   return [sorted(values), [...children].map(([name, child]) => [name, plainOf(child)])]
 }
 
@@ -205,6 +212,7 @@ export function jsonOf(value: Dotted): unknown {
 export function storeOf(text: string): DotStore {
   parsedValues = new Map()
   const [version, seen, root] = list(parsed(text), 3)
+  expandStamps(root)
   return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
 }
 

@@ -52,7 +52,7 @@ export function edited<Value>(
     wallMs: writer.wallMs,
     peerId: writer.peerId,
     isNew: stored === undefined,
-    stamp: stamp && (written => stamp(written, before.version)),
+    stamp: stamp && (written => stamp(written, before.version, stored === undefined)),
     registerActor: '',
     upgraders
   }
@@ -64,8 +64,7 @@ export function edited<Value>(
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)
-  const isListed = stored !== undefined || writer.listsCreator === true
-  return withWriters(withAttempt(before, after, dot, writer), isListed ? [writer.peerId] : [])
+  return withWriters(withAttempt(before, after, dot, writer), [...(writer.bylines ?? [])])
 }
 
 /**

@@ -30,10 +30,12 @@ import {
   hashOf,
   hasOutdatedUpgrade,
   hasUpToDateUpgrade,
+  resultOfWinner,
   upgraded,
   winnerOf,
   withOneUpgrade
 } from './upgrades.ts'
+import { withOneList } from './writers.ts'
 
 /** A larger original is not kept, so that its entry does not outgrow the limit on values. */
 const originalLengthMax = 65_536
@@ -78,7 +80,8 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
     new Set(originals.map(({ version }) => version)).size > 1
   )
     return withOriginal(store)
-  const original = aligned(store, mergeStores([noOriginal, ...originals]), originals)
+  // An original is named by its bytes, so the writers of replaced values must not stay in it.
+  const original = aligned(store, withOneList(mergeStores([noOriginal, ...originals])), originals)
   const annotated = withOriginal(store, original)
   return hasOutdatedUpgrade(annotated) ? annotated : withOneUpgrade(annotated, original)
 }
@@ -105,7 +108,7 @@ export function mergeUpgraded(
     const known =
       stores.find(each => each.version === version && hasUpToDateUpgrade(each)) ?? redone
     const isDeterministic = originalsIn(known).every(
-      each => winnerOf(upgrade(each)) === winnerOf(known)
+      each => resultOfWinner(upgrade(each)) === resultOfWinner(known)
     )
     return isDeterministic || winnerOf(store) === undefined
       ? mergeWithOriginals([...stores, redone])

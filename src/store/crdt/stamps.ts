@@ -11,11 +11,13 @@
  *
  * | part of `*Qx3fk9ZbA{2}7hTq0(4)<mbc1x2k0>` | is |
  * | --- | --- |
- * | `*`, `Qx3f`, `k9ZbA` | the mark of a stamp, the writer's tag (`writers.ts`), and the run |
+ * | `*`, `Qx3f`, `k9ZbA` | the mark of a stamp, the writer's tag (`bylines.ts`), and the run |
  * | `{2}` | the entry's schema version, if that is above 1 |
  * | `7hTq0(4)` | a run whose values it has replaced, up to the fourth. `(1)` is left out |
  * | `Zp0aa(0)` | a hash of an upgrade's result that it has replaced |
  * | `<mbc1x2k0>` | the time, in base 36, up to which it has replaced *unstamped* values |
+ *
+ * That is the long form, which all code sees. `compact-stamps.ts` shortens it for storage.
  *
  * Unstamped values are those of an upgrade, of `lastWriteWins`, and of releases before 0.11.0. Among
  * themselves the latest wins.
@@ -27,6 +29,8 @@ import { editedEntriesMax } from '../../dynamo/core/limits.ts'
 import type { Random } from '../../dynamo/ports/random.ts'
 import type { Dotted, NewValue } from '../api/data-types.ts'
 import { utf8 } from '../support/text.ts'
+import { tagLength } from './bylines.ts'
+import { creationTag, twoDigitsOf } from './compact-stamps.ts'
 import { ACTOR, byTime, COUNTER, JSON_TEXT, TIME } from './dot-store.ts'
 
 /** The values that a stamp stands for. */
@@ -38,7 +42,6 @@ interface Past {
 }
 
 const mark = '*'
-const tagLength = 4
 /** Five characters are 30 bits. A run has to differ only from the other runs of its register. */
 const runLength = 5
 const runStart: number = mark.length + tagLength
@@ -76,6 +79,8 @@ export function hasPast(value: Dotted): boolean {
 export function versionOf(value: Dotted): number {
   return Number(/^\{(\d+)\}/.exec(value[ACTOR].slice(runEnd))?.[1] ?? 1)
 }
+
+const textOfVersion = (version: number): string => (version > 1 ? `{${version}}` : '')
 
 const emptyPast = (): Past => ({ runs: new Map(), unstampedUntilMs: -1 })
 
@@ -201,7 +206,8 @@ export class Runs {
   /** The last value of each run, and the number of the edit that wrote it. */
   readonly #lastValues = new RecentMap<string, { counter: number; edit: number }>(editedEntriesMax)
   /** The ids of a page's runs count up from a random number. */
-  #lastId: number | undefined
+  #firstId: number | undefined
+  #begun = 0
 
   constructor(random: Random) {
     this.#random = random
@@ -220,8 +226,20 @@ export class Runs {
     past.runs.delete(run)
     // The values that it replaces itself come first in `past`, and none of them is left out.
     const pastText = textOfPast(past, Math.max(replaced.length, pastRunsMax(json)))
-    const versionText = version > 1 ? `{${version}}` : ''
-    return [mark + tag + run + versionText + pastText, counter, timeMs, json]
+    return [mark + tag + run + textOfVersion(version) + pastText, counter, timeMs, json]
+  }
+
+  /**
+   * Stamps a value that this edit creates its entry with, in the form that takes three bytes
+   * (`compact-stamps.ts`). Its tag names this creation and not the peer, so that it can be most of
+   * the run too. One more character counts the values. Beyond 64, the result is `undefined`.
+   */
+  stampFirst(edit: number, version: number, { json, timeMs }: NewValue): Dotted | undefined {
+    const tag = creationTag(twoDigitsOf((this.#start() >>> 20) + edit), timeMs)
+    const run = tag + this.#newRun().slice(tagLength)
+    if (this.#lastValues.get(run) !== undefined) return undefined
+    this.#lastValues.set(run, { counter: 1, edit })
+    return [mark + tag + run + textOfVersion(version), 1, timeMs, json]
   }
 
   #isOfEdit(value: Dotted, edit: number): boolean {
@@ -241,10 +259,12 @@ export class Runs {
     return undefined
   }
 
+  /** A step of 4 counts up the last character of a run's name. */
   #newRun(): string {
-    const start = this.#lastId ?? this.#random.bytes(4).reduce((sum, byte) => sum * 256 + byte)
-    const id = (start + 4) >>> 0
-    this.#lastId = id
-    return runName(id)
+    return runName((this.#start() + 4 * ++this.#begun) >>> 0)
+  }
+
+  #start(): number {
+    return (this.#firstId ??= this.#random.bytes(4).reduce((sum, byte) => sum * 256 + byte))
   }
 }

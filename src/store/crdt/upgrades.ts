@@ -75,6 +75,9 @@ interface Upgrade {
  */
 const recognisedRecency = Number.MAX_SAFE_INTEGER
 
+/** The name of an upgrade ends with a hash of its result. */
+const resultHashLength = 10
+
 /** How many versions back an upgrade by release 0.1.0 is looked for. */
 const recognisedVersionsMax = 16
 
@@ -118,7 +121,7 @@ export function upgraded<Value>(
   // tell what the upgrade was made of.
   const name =
     (originalOf(stored) ?? '^') +
-    hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
+    hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, resultHashLength)
   const addingActors = additions === undefined ? [] : [actor]
   const actors = [...(earlier?.actors ?? []), ...addingActors, name]
   const root = withRemovalsRecorded({ ...stored, root: base }, writtenBy(actor, name), upgraders)
@@ -158,6 +161,10 @@ export function hasUpToDateUpgrade(store: DotStore): boolean {
 export function winnerOf(store: DotStore): string | undefined {
   return upgradesIn(store)[0]?.name
 }
+
+/** A hash of what the upgrade that counts has made, however its original was spelled. */
+export const resultOfWinner = (store: DotStore): string | undefined =>
+  winnerOf(store)?.slice(-resultHashLength)
 
 /**
  * The name of the annotation on the original, with which the name of an upgrade that is made of it

@@ -35,6 +35,7 @@ import type { Clearings } from './clearing.ts'
 import { siblingsRead } from './collection-reads.ts'
 import { EntryWrite, type Basis, type OwnSibling, type ValueChange } from './entry-write.ts'
 import type { Format } from './formats.ts'
+import { takesPutOn } from './put-on-copy.ts'
 import { renderedAmong } from '../mirror/rendered-subject.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -60,13 +61,8 @@ export class Editor {
     this.#engineLink = engineLink
     this.#edits = edits
     this.#clearings = clearings
-    const { options } = engineLink
-    const isGroup = isFullyReplicated(options)
-    this.#actors = new Actors(engineLink, engineLink.random, {
-      retiresLate: isGroup,
-      // Friends who share only a mailbox never meet, and neither do the clients of a server.
-      isKnownToReaders: !isGroup && (options.durable || options.ticket === undefined)
-    })
+    const retiresLate = isFullyReplicated(engineLink.options)
+    this.#actors = new Actors(engineLink, engineLink.random, { retiresLate })
   }
 
   /** Writes the value that `change` makes. */
@@ -82,7 +78,7 @@ export class Editor {
     const isOptimistic = !request.named.includes('r')
     const shown = this.#shownForEdit(edit, request, isOptimistic && !change.isPut)
     // A put of a record that the screen shows is an edit of that record, like an update.
-    const isBlind = change.isPut && !(format.putsDifference && hasValue(shown?.siblings ?? []))
+    const isBlind = change.isPut && !takesPutOn(format, shown?.siblings ?? [])
     const basis = isOptimistic ? this.#basisOf(edit, shown, isBlind) : 'read'
     const write = new EntryWrite({
       engineLink: this.#engineLink,

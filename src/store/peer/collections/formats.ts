@@ -12,6 +12,7 @@
 import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { withoutValue, type Actor, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type {
   CodecCollectionOptions,
   DataTypeCollectionOptions,
@@ -52,7 +53,7 @@ import { mustKeepSources, withSources } from '../../crdt/upgrade-sources.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import { issuesOf, schemaError, shownIssues, validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
-import { withFurtherWriters } from '../../crdt/writers.ts'
+import { withOneList } from '../../crdt/writers.ts'
 import type { Sighting } from './strays.ts'
 import { oldLosersOf } from '../../crdt/old-losers.ts'
 import { json } from './json-codec.ts'
@@ -100,6 +101,8 @@ export interface Format<Value> {
   readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /** The bytes of the entry that this page has last deleted here. */
   readonly deleted?: () => Uint8Array | undefined
+  /** If a put of `value` over `siblings` undoes the delete of an expiring entry: that expiry. */
+  readonly expiryOfUndone?: (siblings: Siblings, value: unknown) => number | undefined
   /** Called if one batch deletes the entry and writes it again. That write is no undo. */
   readonly noteReset?: (() => void) | undefined
   /**
@@ -189,7 +192,7 @@ export function dataTypeFormat<Value>(
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
     const stores = storesOf(siblings)
     if (stores.length === 0) return undefined
-    const store = withFurtherWriters(mergeStores(stores), writersAmong(siblings))
+    const store = withOneList(mergeStores(stores))
     // The write of this merge will supersede the tombstone of a move, so the store takes its note.
     const move = siblings.find(({ isMove }) => isMove)
     return move && areOneEntry(stores) ? withMissedMove(store, Math.floor(move.wallTimeMs)) : store
@@ -217,10 +220,10 @@ export function dataTypeFormat<Value>(
       : upgradeOf(of, store, valueOf(store), version)
   }
   const { converter, withOldChoice } = oldLosersOf(of, version, upgrade)
-  const conflictsOf = (stored: DotStore, siblings: Siblings): Conflicts<Value> | undefined => {
+  const conflictsOf = (stored: DotStore): Conflicts<Value> | undefined => {
     if (!mayHaveConflicts(stored.root)) return undefined
     const store = upgraded(stored) ?? stored
-    return conflictsIn(of, store, converter(store), writersAmong(siblings))
+    return conflictsIn(of, store, converter(store))
   }
   /**
    * An update that changes nothing gets the very bytes of the only sibling, by which the caller sees
@@ -246,7 +249,7 @@ export function dataTypeFormat<Value>(
       counts?.track(of, store.root, 'delete')
       fields?.track(store, 'delete')
       const bytes = siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
-      undo?.noteDelete(store, bytes)
+      undo?.noteDelete(store, bytes, keptExpiryMs(siblings))
     } catch {
       // Nobody can put back a value that cannot be read.
     }
@@ -275,6 +278,8 @@ export function dataTypeFormat<Value>(
       const store = undo?.deleted()
       return store && encodeStore(store)
     },
+    expiryOfUndone: (siblings, value) =>
+      siblings.some(each => each.value !== undefined) ? undefined : undo?.expiryOf(value),
     noteReset: undo && (() => undo.noteReset()),
     read: siblings =>
       readEach(siblings, storeOf, stores => {
@@ -293,7 +298,7 @@ export function dataTypeFormat<Value>(
         fields?.track(store, 'read', value)
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         const lastChange = of.lastChange?.(store.root)
-        const conflicts = conflictsOf(store, siblings)
+        const conflicts = conflictsOf(store)
         return {
           value,
           values,
@@ -377,9 +382,6 @@ function validatedUpgrade<Value>(
     )
   }
 }
-
-const writersAmong = (siblings: Siblings): readonly (string | undefined)[] =>
-  siblings.map(({ writer }) => writer)
 
 function latestTimeOf(siblings: readonly SiblingInfo[]): number {
   return Math.max(0, ...siblings.map(({ hybridTime }) => hybridTime))

@@ -37,33 +37,25 @@ export type ReadableValue =
  * show any key. The siblings of a data type are merged into one `entry`, which comes first; other
  * values stay one each. A counter, set or map that holds nothing is left out of an entry, or is
  * `null`. A delete, which a refused write has as `undefined`, is left out too. It never throws.
- * Given the `siblings` in place of their values, it can name more writers of `conflicts`.
  *
  * @example for (const { kind, value } of readableValues((await peer.get(['items', 'milk'])).values)) console.log(kind, value)
  */
 export function readableValues(
-  given: readonly (Uint8Array | Pick<SiblingInfo, 'value' | 'writer'> | undefined)[]
+  given: readonly (Uint8Array | Pick<SiblingInfo, 'value'> | undefined)[]
 ): readonly ReadableValue[] {
-  const siblings = given.map(one =>
-    ArrayBuffer.isView(one) ? { value: one, writer: undefined } : one
-  )
-  const values = siblings.flatMap(sibling => (sibling?.value === undefined ? [] : [sibling.value]))
-  const writers = siblings.map(sibling => sibling?.writer)
-  const each = values.map(bytes => entryOf([bytes], writers) ?? plainValue(bytes))
+  const values = given.flatMap(one => (ArrayBuffer.isView(one) ? [one] : (one?.value ?? [])))
+  const each = values.map(bytes => entryOf([bytes]) ?? plainValue(bytes))
   const entries = values.filter((_bytes, index) => each[index]?.kind === 'entry')
-  const merged = entries.length > 1 ? entryOf(entries, writers) : undefined
+  const merged = entries.length > 1 ? entryOf(entries) : undefined
   return merged === undefined ? each : [merged, ...each.filter(({ kind }) => kind !== 'entry')]
 }
 
-function entryOf(
-  values: readonly Uint8Array[],
-  writers: readonly (string | undefined)[]
-): ReadableValue | undefined {
+function entryOf(values: readonly Uint8Array[]): ReadableValue | undefined {
   return attempt(() => {
     const store = mergeStores(values.map(decodeStore))
     const value = checked(valueIn(store.root))
     const conflicts = mayHaveConflicts(store.root)
-      ? conflictsIn<unknown>(anyType, store, (_path, loser) => loser, writers)
+      ? conflictsIn<unknown>(anyType, store, (_path, loser) => loser)
       : undefined
     return { kind: 'entry', value, ...(conflicts && { conflicts }) }
   })

@@ -89,6 +89,8 @@ const typeOf = ({ types: { counter, flag, map, record, text } }: Release) =>
   })
 type Job = ReturnType<ReturnType<typeof typeOf>['read']>
 const newJob: Job = { title: '', isDone: false, hours: 0, address: { city: '' }, rooms: {} }
+/** Only an id of this form is stored inside a stamp. */
+const names = ['Ada', 'Ben', 'Cem', 'Dan'].map(name => `12D3KooW${name.padEnd(44, 'x')}`)
 const rooms = ['hall', 'a.b']
 const textPaths = [['title'], ['address', 'city'], ...rooms.map(room => ['rooms', room, 'name'])]
 const reader = dataTypeFormat({ of: typeOf(today) })
@@ -149,8 +151,8 @@ class History {
   constructor(seed: number, story: Story) {
     this.#random = prng(seed)
     this.#story = story
-    this.#devices = ['ada', 'ben', 'cem', 'dan'].slice(story.isExact ? 1 : 0).map(name => {
-      const release = (name === 'dan' && story.oldRelease) || today
+    this.#devices = names.slice(story.isExact ? 1 : 0).map(name => {
+      const release = (name === names.at(-1) && story.oldRelease) || today
       const tabs = this.#open(name, release)
       return { name, release, tabs, writes: [], backup: [], clockLeadMs: 0 }
     })
@@ -283,7 +285,7 @@ class History {
   }
 
   #type({ name, release }: Device): string {
-    const text = `${name} ${this.#all.length}`
+    const text = `${name.slice(8, 11)} ${this.#all.length}`
     // Among unstamped values the latest wins, as it did in their release.
     if (release === today) this.#typed.set(text, name)
     return text

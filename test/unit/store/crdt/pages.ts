@@ -67,8 +67,8 @@ export class World {
 function withLongPasts(writer: Writer): Writer {
   const { stamp: stampOf } = writer
   if (stampOf === undefined) return writer
-  const stamp: Writer['stamp'] = (value, version) => {
-    const [actor, counter] = stampOf({ ...value, json: ' '.repeat(1024) }, version)
+  const stamp: Writer['stamp'] = (value, ...entry) => {
+    const [actor, counter] = stampOf({ ...value, json: ' '.repeat(1024) }, ...entry)
     return [actor, counter, value.timeMs, value.json]
   }
   return { ...writer, stamp }

@@ -32,6 +32,21 @@ test('two concurrent values stay, and those that they have replaced go', () => {
   expect(format.read(siblingsOf(format.merge(siblingsOf(...stored))))).toMatchObject(expected)
 })
 
+test('a short stamp is replaced like a long one, and a stamp may hold its writer', () => {
+  const format = dataTypeFormat({ of: record({ title: text() }) })
+  // The packed ids of the digits 1 and 2, which are 0 and 1 in base 58.
+  const [zero, one] = ['#'.repeat(40), `${'#'.repeat(39)}$`]
+  const stored = [
+    `["k9Z${zero}",1,4094,"\\"Milk\\""]`,
+    `["abc${zero}",1,5000,"\\"Oat milk\\""]`,
+    `["&${one}dddddk9ABZ",1,6000,"\\"Soy milk\\""]`
+  ].map(value => new TextEncoder().encode(`[1,[],[[],[[".title",[[],[["=",[[${value}],[]]]]]]]]]`))
+  const shown = { value: 'Soy milk', writer: `12D3KooW${'1'.repeat(43)}2` }
+  expect(format.read(siblingsOf(...stored)).conflicts).toMatchObject({
+    title: [{ value: 'Oat milk', writer: `12D3KooW${'1'.repeat(44)}`, wallTimeMs: 5000, shown }]
+  })
+})
+
 test('a moved entry names its source, and its forwarding address its destination', () => {
   const moved = String.raw`[1,[[">eb1f2d1dce72",0]],[[],[[".euros",[[],[["=",[[["*ILltRkqQA",1,1799407414829,"8"]],[]]]]]],["@m",[[[">",0,1799407414977,"[\"53ae5893\",\"5813fe45\",[\"new\",\"7\"]]"]],[]]],["@w",[[["~EmczmcsKFetVubnBkDRUqZRn5KmAH2qMKpto8zJBRfmp",0,0,"0"]],[]]]]]]`
   expect(arrivalOf(decodeStoreText(moved))?.from).toEqual(['new', '7'])

@@ -1,0 +1,38 @@
+/**
+ * A put over a record or a map is an edit of the *copy* that its device has, alone or in a batch.
+ * Ada reads an item, Ben corrects its price, and she puts it back with a tick. Compared with the
+ * owners' value, her put would differ in the price too, and revert it. So it is made to her copy,
+ * and the result is merged with what the owners have.
+ */
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { UpdateRound } from '../../sync/requests/update.ts'
+import { hasValue } from '../mirror/edits.ts'
+import type { Editor } from './editor.ts'
+import { unseenIn, type Format } from './formats.ts'
+
+type Siblings = readonly SiblingInfo[]
+
+export const takesPutOn = (format: Format<unknown>, copy: Siblings): boolean =>
+  format.putsDifference === true && hasValue(copy)
+
+/** The copy to make a put to, if the owners have a value that it lacks. */
+export function outdatedCopy(
+  format: Format<unknown>,
+  { siblings, copy = [] }: UpdateRound
+): Siblings | undefined {
+  return takesPutOn(format, copy) && unseenIn(siblings, copy).length > 0 ? copy : undefined
+}
+
+/**
+ * The bytes to write for an edit that has made `own` of `base`. The write supersedes all `siblings`,
+ * so it must contain those that the edit has not seen.
+ */
+export function mergedWithUnseen(
+  format: Format<unknown>,
+  { base, own }: { readonly base: Siblings; readonly own: Uint8Array },
+  siblings: Siblings,
+  siblingOf: Editor['sibling']
+): Uint8Array | undefined {
+  const unseen = siblings === base ? [] : unseenIn(siblings, base)
+  return unseen.length === 0 ? own : format.merge([...unseen, siblingOf(own, unseen)])
+}
