@@ -29,7 +29,7 @@ async function newBytesAt(peer: Nodejs.Peer, id: string): Promise<number> {
 /** A new entry on real peers of each kind. Its size in 0.10.0 depends on neither peer nor id. */
 async function rowsOfNewEntries(): Promise<readonly string[][]> {
   const testing = await testCluster()
-  await using member = await createPeer({ cluster: 'group', storage: 'memory', n: 'all' })
+  await using member = await createPeer({ cluster: 'group', storage: 'memory', replicas: 'all' })
   const peers = {
     'in a ring': testing.server,
     'on a client': await testing.device(),

@@ -8,7 +8,7 @@
  */
 import type { Conflict, Conflicts } from '../../store/api/conflicts.ts'
 import type { ConcurrentValue, DataType, MultiValue } from '../../store/api/data-types.ts'
-import { allConflicts } from '../../store/api/losing-values.ts'
+import { conflictsByField } from '../../store/api/losing-values.ts'
 
 export interface ContestedField {
   readonly path: readonly string[]
@@ -23,13 +23,7 @@ export function contestedFields(
   value: unknown,
   byField: Conflicts | undefined
 ): readonly ContestedField[] {
-  // The key 'a.b' of a map and the nested field a.b share a name, so the path tells them apart.
-  const byPath = new Map<string, readonly Conflict[]>()
-  for (const conflict of allConflicts(byField)) {
-    const name = JSON.stringify(conflict.path)
-    byPath.set(name, [...(byPath.get(name) ?? []), conflict])
-  }
-  const plain = [...byPath.values()].map((conflicts): ContestedField => {
+  const plain = conflictsByField(byField).map((conflicts): ContestedField => {
     const { path, shown } = conflicts[0] as Conflict
     const others = conflicts.map(({ path: _path, shown: _shown, ...written }) => written)
     return { path, values: [shown, ...others], conflicts }

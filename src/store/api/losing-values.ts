@@ -12,12 +12,19 @@ type ByField = readonly (readonly Conflict[])[]
 
 const noConflicts: Conflicts = {}
 
-export const conflictsByField = (conflicts: Conflicts = noConflicts): ByField =>
-  Object.values<Conflicts[string]>(conflicts).filter(ofField => ofField !== undefined)
+/** The paths `['a.b', 'c']` and `['a', 'b.c']` share a name in `conflicts`, and are two fields here. */
+export function conflictsByField(conflicts: Conflicts | undefined): ByField {
+  const byPath = new Map<string, readonly Conflict[]>()
+  for (const conflict of allConflicts(conflicts)) {
+    const name = JSON.stringify(conflict.path)
+    byPath.set(name, [...(byPath.get(name) ?? []), conflict])
+  }
+  return [...byPath.values()]
+}
 
 /** The conflicts of all fields. */
-export const allConflicts = (conflicts: Conflicts | undefined): readonly Conflict[] =>
-  conflictsByField(conflicts).flat()
+export const allConflicts = (conflicts: Conflicts = noConflicts): readonly Conflict[] =>
+  Object.values<Conflicts[string]>(conflicts).flatMap(ofName => ofName ?? [])
 
 /** The conflicts of `entry` whose values `other` neither lists nor shows. */
 export function conflictsBeyond(

@@ -15,7 +15,19 @@ export function mustNameExpiry(
 ): void {
   const expiresAt = keptExpiryMs(replaced)
   if (named !== undefined || expiresAt === 0 || expiresAt <= nowMs) return
-  throw new StoreError(
+  throw expiryNotNamed(expiresAt)
+}
+
+/**
+ * The same for a put that undoes the delete of an entry that had this expiry. It holds after that
+ * time too, or the undo would bring an expired door code back for good.
+ */
+export function mustNameExpiryOfUndo(named: number | undefined, expiresAt = 0): void {
+  if (named === undefined && expiresAt !== 0) throw expiryNotNamed(expiresAt)
+}
+
+function expiryNotNamed(expiresAt: number): StoreError {
+  return new StoreError(
     'ERR_OPTIONS',
     'The entry expires, so a put must name expiresAt: a time, or Infinity to lift the expiry. ' +
       'An update keeps it. Nothing was written.',

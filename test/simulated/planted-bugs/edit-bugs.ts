@@ -48,7 +48,7 @@ export const editBugs: readonly PlantedBug[] = [
   {
     name: 'edit-replaces-unseen',
     breaks: 'an edit supersedes a write that its screen had not shown',
-    file: 'store/peer/collections/entry-write.ts',
+    file: 'store/peer/collections/put-on-copy.ts',
     find: 'unseen.length ===',
     replace: 'unseen.length >=',
     foundBy: 'simulated/store/collections/edits-at-once.test.ts'

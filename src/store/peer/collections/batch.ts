@@ -33,12 +33,13 @@ import {
   type EntryWriting,
   type Recording
 } from './collection.ts'
-import { mustNameExpiry } from '../../support/named-expiry.ts'
+import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Editor } from './editor.ts'
 import { isAtOwners, type Format } from './formats.ts'
 import { json } from './json-codec.ts'
+import { mergedWithUnseen, outdatedCopy } from './put-on-copy.ts'
 
 const jsonCodec = json<unknown>()
 
@@ -237,7 +238,11 @@ class CollectedBatch {
   writeAt(index: number, round: UpdateRound): PlannedWrite | undefined {
     const { siblings, plan } = round
     const { batchKey, steps } = this.#keySteps[index] as KeySteps
-    let current: Siblings = siblings
+    const { editor } = this.dependencies
+    // The round has a copy only if the key's first step is a put.
+    const entryFormat = steps[0]?.format
+    const copy = entryFormat && outdatedCopy(entryFormat, round)
+    let current: Siblings = copy ?? siblings
     let write: PlannedWrite | undefined
     for (const step of steps) {
       const value = withKeyInErrors(batchKey.key, () => step.valueAfter(current, round))
@@ -252,8 +257,15 @@ class CollectedBatch {
         write = { ...write, seen: leavingOut(plan.seen, siblings.filter(step.spares)) }
       if (step === steps.at(-1)) break
       // The next step sees this step's value as the key's only sibling.
-      const own = value && this.dependencies.editor.sibling(value, current)
+      const own = value && editor.sibling(value, current)
       current = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
+    }
+    if (entryFormat && copy && write?.value) {
+      const edit = { base: copy, own: write.value }
+      const value = withKeyInErrors(batchKey.key, () =>
+        mergedWithUnseen(entryFormat, edit, siblings, (...own) => editor.sibling(...own))
+      )
+      write = { ...write, value }
     }
     const bytes = write?.value?.length ?? 0
     withKeyInErrors(batchKey.key, () => mustFit(bytes))
@@ -321,7 +333,11 @@ class CollectedBatch {
     const finalBytes = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
     const valueAfter: Step['valueAfter'] = finalBytes
       ? constantStep(finalBytes, format.check, context === undefined)
-      : siblings => bytesOf(siblings, jsonCodec.decode(bytes))
+      : siblings => {
+          const given = jsonCodec.decode(bytes)
+          mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(siblings, given))
+          return bytesOf(siblings, given)
+        }
     // A data type can store a value in fewer bytes than its JSON has, so only half of those count
     // here. `writeAt` counts the real bytes.
     this.#copiedBytes += finalBytes?.length ?? bytes.length / 2
@@ -471,8 +487,10 @@ function withNamedExpiry(
   covered: Siblings,
   editor: Editor
 ): Step['valueAfter'] {
-  return siblings => {
-    mustNameExpiry(expiresAtMs, [...covered, ...siblings], editor.nowMs)
+  return (siblings, round) => {
+    // A put that is made to the device's copy replaces the owners' siblings all the same.
+    const replaced = round !== undefined && siblings === round.copy ? round.siblings : siblings
+    mustNameExpiry(expiresAtMs, [...covered, ...replaced], editor.nowMs)
     return valueAfter(siblings)
   }
 }

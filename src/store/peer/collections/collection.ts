@@ -71,7 +71,7 @@ import {
   type Formats
 } from './formats.ts'
 import type { Strays } from './strays.ts'
-import { mustNameExpiry } from '../../support/named-expiry.ts'
+import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
 import type { BeforeDeletes, ClearedPage, PageHooks } from '../service/clear.ts'
@@ -248,14 +248,16 @@ export class Collections {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
         this.dropped.notePut(list, id, value)
+        const format = formats(id, options?.expiresAt)
         const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
           mustNameExpiry(options?.expiresAt, siblings, editor.nowMs)
+          mustNameExpiryOfUndo(options?.expiresAt, format.expiryOfUndone?.(siblings, copy))
           return copy
         }
         const change = { isPut: true, valueAfter }
         const expiresAt = options?.expiresAt ?? Infinity
         return this.amending.after(() =>
-          editor.write(key, formats(id, options?.expiresAt), change, { ...options, expiresAt })
+          editor.write(key, format, change, { ...options, expiresAt })
         )
       },
       update: this.#updateMethod(list, definition, formats),

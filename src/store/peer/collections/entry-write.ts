@@ -28,6 +28,7 @@ import { preparing } from '../service/failing-early.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import { isAtOwners, unseenIn, type Format } from './formats.ts'
+import { mergedWithUnseen, outdatedCopy, takesPutOn } from './put-on-copy.ts'
 
 type Siblings = readonly SiblingInfo[]
 /**
@@ -97,6 +98,8 @@ export class EntryWrite<Value> {
   #applied: AppliedChange | undefined
   /** The siblings that the draft of a put was computed from. */
   #draftBase: Siblings | undefined
+  /** True for a put that was made to the device's copy (`put-on-copy.ts`). */
+  #isOnCopy = false
   /** Counts the rounds other than drafts. */
   #rounds = 0
 
@@ -169,8 +172,8 @@ export class EntryWrite<Value> {
     if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
       await within(engineLink.clock, 0, done => (edit.onFailure = done))
     if (edit.failure !== undefined) throw edit.failure
-    const { copy = [] } = round
-    if (this.#applied === undefined && unseenIn(siblings, copy).length > 0) this.#putOnCopy(copy)
+    const copy = this.#applied === undefined ? outdatedCopy(format, round) : undefined
+    if (copy !== undefined) this.#putOnCopy(copy)
     return this.#firstWrite(round)
   }
 
@@ -196,11 +199,16 @@ export class EntryWrite<Value> {
     // screen since then stay there.
     const beside = standIn && edits.shown(edit.key)?.siblings
     const result = applied ?? this.#apply(others, isKept, beside)
+    // The copy decides only which fields a put states. The rule on expiries is about the owners' value.
+    const beyondCopy = this.#isOnCopy ? unseenIn(others, [...result.base, result.own]) : []
+    if (beyondCopy.length > 0) change.valueAfter(beyondCopy)
     const value = this.#mergeWithUnseen(result, others)
     edit.setRequest(plan.requestId)
     if (applied === undefined) edits.show(edit)
     const expiresAtMs =
-      applied === undefined ? plan.expiresAtMs : this.#mergedExpiryMs(applied, others)
+      applied === undefined || this.#isOnCopy
+        ? plan.expiresAtMs
+        : this.#mergedExpiryMs(applied, others)
     // An edit stays concurrent with a move that it has not seen, and so follows the entry.
     const isSeen = ({ dot }: SiblingInfo): boolean => result.base.some(each => each.dot === dot)
     const missedMoves = hasValue(result.base)
@@ -233,13 +241,10 @@ export class EntryWrite<Value> {
     return keptExpiryMs([...inherited, applied.own])
   }
 
-  /**
-   * Makes a put to the device's copy of a record or a map. Ada reads an item, Ben corrects its price,
-   * and she puts it back with a tick. Made to the owners' value, her put would revert his price.
-   */
   #putOnCopy(copy: Siblings): AppliedChange | undefined {
     const { edits, edit, format, change } = this.#dependencies
-    if (!change.isPut || format.putsDifference !== true || !hasValue(copy)) return undefined
+    if (!change.isPut || !takesPutOn(format, copy)) return undefined
+    this.#isOnCopy = true
     this.#applied = this.#apply(copy, true)
     edits.show(edit)
     return this.#applied
@@ -291,11 +296,9 @@ export class EntryWrite<Value> {
     return format.write(siblings, value, this.#writer, isKept)
   }
 
-  /** The write supersedes all of `siblings`, so it must contain those that the change did not see. */
   #mergeWithUnseen({ base, own }: AppliedChange, siblings: Siblings): Uint8Array | undefined {
     const { format, sibling } = this.#dependencies
-    const unseen = siblings === base ? [] : unseenIn(siblings, base)
-    return unseen.length === 0 ? own.value : format.merge([...unseen, sibling(own.value, unseen)])
+    return mergedWithUnseen(format, { base, own: own.value }, siblings, sibling)
   }
 }
 

@@ -7,7 +7,6 @@
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { UpdateRound } from '../../sync/requests/update.ts'
 import { hasValue } from '../mirror/edits.ts'
-import type { Editor } from './editor.ts'
 import { unseenIn, type Format } from './formats.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -31,7 +30,7 @@ export function mergedWithUnseen(
   format: Format<unknown>,
   { base, own }: { readonly base: Siblings; readonly own: Uint8Array },
   siblings: Siblings,
-  siblingOf: Editor['sibling']
+  siblingOf: (value: Uint8Array, beside: Siblings) => SiblingInfo
 ): Uint8Array | undefined {
   const unseen = siblings === base ? [] : unseenIn(siblings, base)
   return unseen.length === 0 ? own : format.merge([...unseen, siblingOf(own, unseen)])

@@ -202,12 +202,20 @@ export class Batches {
           (each): BatchKey | undefined =>
             each?.addressKey && { key: each.addressKey, waitPolicy: 'never' }
         )
-        // `readings` has those of the page's keys, followed by those of their addresses.
-        const readings = await allEnded(
-          [...page, ...addresses].map(async each => each && read(each))
+        // A key whose first write is a put has the policy `'if-known'`.
+        const staleCopies = page.map(each =>
+          'waitPolicy' in each && each.waitPolicy === 'if-known'
+            ? basis.staleCopy(each.key, request)
+            : Promise.resolve(undefined)
         )
+        // `readings` has those of the page's keys, followed by those of their addresses.
+        const [copies, readings] = await Promise.all([
+          Promise.all(staleCopies),
+          allEnded([...page, ...addresses].map(async each => each && read(each)))
+        ])
         const rounds = page.map((batchKey, index) => ({
           ...this.#roundFor(batchKey, readings[index], request),
+          copy: copies[index],
           leavesAddress: addresses[index] !== undefined
         }))
         const answer = await back({ from, rounds })

@@ -24,6 +24,7 @@ import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
 import { aborted } from '../../engine/driver/calls.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { mustFit } from '../../support/key-input.ts'
@@ -35,6 +36,7 @@ import { withUndotted } from '../outbox/provisional.ts'
 import { CallerGone } from '../../engine/runtime/caller-gone.ts'
 import { atMost } from '../../support/wait.ts'
 import type { Reading, Reads } from './reads.ts'
+import { resultOf } from './sealed-results.ts'
 
 /**
  * When an edit waits for the owners' value. With a connection, every policy but `never` asks the
@@ -265,14 +267,19 @@ export class EditBasis {
 
   /**
    * Returns the device's local copy of a key, as it is before the owners' answer replaces it.
+   * So call it before `read`.
    * Returns `undefined` if the write does not go through the outbox, if the caller has named an
    * `r`, or if the local view is as fresh as that answer would be.
    */
-  async staleCopy(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
+  async staleCopy(
+    key: Uint8Array,
+    request: CheckedRequestOptions
+  ): Promise<readonly SiblingInfo[] | undefined> {
     const isRead = this.#outbox.takes(key, request) && !this.#isFresh(key, request)
     if (!isRead || request.named.includes('r')) return undefined
     // The read of the owners meets the same fault, and reports it.
-    return this.#readView(key, request).catch(() => undefined)
+    const copy = await this.#readView(key, request).catch(() => undefined)
+    return copy?.status === 'ok' ? resultOf(this.#run, key, copy).siblings : undefined
   }
 
   /** What the view has, if the write goes through the outbox and `read` is slow. */

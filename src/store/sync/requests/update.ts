@@ -82,7 +82,7 @@ export interface UpdateRound {
    * For a collection's put: the siblings of the device's local copy, as they were before the owners
    * answered with `siblings`.
    */
-  readonly copy?: readonly SiblingInfo[]
+  readonly copy?: readonly SiblingInfo[] | undefined
   /**
    * True if this key is an entry that is being moved, and the move will leave a *forwarding
    * address*, a further write that says where the entry has gone.
@@ -200,9 +200,7 @@ export class Updates {
     let isMergedByReaders = false
     const decide = async (round: UpdateRound): Promise<PlannedWrite> => {
       const copy = draft === undefined && staleCopy !== undefined ? await staleCopy : undefined
-      const write = await update.decide(
-        copy?.status === 'ok' ? { ...round, copy: resultOf(this.#run, key, copy).siblings } : round
-      )
+      const write = await update.decide(copy === undefined ? round : { ...round, copy })
       isMergedByReaders = write.isMergedByReaders === true
       return write
     }

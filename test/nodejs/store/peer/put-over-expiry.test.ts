@@ -1,6 +1,6 @@
 /** A put over an entry that expires says what becomes of the expiry. */
 import { expect, onTestFinished, test } from 'vitest'
-import { json, record, text, type PutOptions } from '../../../../src/entry/public.ts'
+import { json, record, text, type DataType, type PutOptions } from '../../../../src/entry/public.ts'
 import { testCluster } from '../../../../src/entry/testing.ts'
 import { until } from '../../../setup/until.ts'
 
@@ -47,4 +47,29 @@ test('each kind of put names the expiry, or writes nothing', async () => {
     await put(id, 'fourth')
     expect(await stored()).toMatchObject([{ expiresAt: undefined }])
   }
+})
+
+test('so does the undo of a delete', async () => {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  const peer = await testing.device()
+  const expiresAt = Date.now() + 3_600_000
+  async function undo<Value>(list: string, of: DataType<Value>, value: Value, other: Value) {
+    const codes = peer.collection(list, { of })
+    const refusal = { code: 'ERR_OPTIONS', details: { refusal: 'entry expires', expiresAt } }
+    await codes.put('guest', value, { expiresAt })
+    await codes.delete('guest')
+    await expect(codes.put('guest', value)).rejects.toMatchObject(refusal)
+    await expect(peer.batch(batch => batch.put(codes, 'guest', value))).rejects.toMatchObject(
+      refusal
+    )
+    await codes.put('guest', value, { expiresAt })
+    expect((await peer.get([list, 'guest'])).siblings).toMatchObject([{ expiresAt }])
+    // Another value is a new entry.
+    await codes.delete('guest')
+    await codes.put('guest', other)
+    expect((await peer.get([list, 'guest'])).siblings).toMatchObject([{ expiresAt: undefined }])
+  }
+  await undo('records', record({ code: text() }), { code: '1234' }, { code: '5678' })
+  await undo('texts', text(), '1234', '5678')
 })

@@ -14,6 +14,7 @@ import {
   type Peer,
   type ValueOf
 } from '../../../../src/entry/public.ts'
+import { conflictsByField, withWinners } from '../../../../src/store/api/losing-values.ts'
 import { guardedCluster, own } from '../../authority.ts'
 import { inGroup, onRing, type Act } from './three-devices.ts'
 
@@ -109,15 +110,17 @@ describe.each([
   })
 
   test('two creations of one id keep what each has filled in', async () => {
+    // An app may derive a UUID, from a date for example.
+    const id = '0b6f1f0e-5a0c-5c1e-9d55-3a1f6d0c7e42'
     const { at, part, meet } = await start()
     part()
     const writer = await at(ada, async peer => {
-      await costs(peer).put('1', { ...pizza, title: 'Funghi' })
+      await costs(peer).put(id, { ...pizza, title: 'Funghi' })
       return peer.peerId
     })
-    await at(ben, peer => costs(peer).put('1', { ...pizza, isPaid: true }))
+    await at(ben, peer => costs(peer).put(id, { ...pizza, isPaid: true }))
     await meet()
-    const { conflicts } = await at(cem, read)
+    const { conflicts } = await at(cem, peer => costs(peer).get(id))
     expect(conflicts).toEqual({ title: [expect.objectContaining({ value: 'Funghi', writer })] })
   })
 
@@ -221,18 +224,50 @@ describe('on a ring', () => {
     expect((await at(cem, peer => costs(peer).get('1'))).value?.title).toBe('Diavola')
   })
 
-  test('a tick by put leaves a rename that has reached only the servers', async () => {
+  const ticked = { ...pizza, isPaid: true }
+  const shared = (peer: Peer) => peer.collection('u', { of: cost })
+
+  test.each<[string, Act]>([
+    ['put', peer => shared(peer).put('1', ticked)],
+    ['a put in a batch', peer => peer.batch(batch => batch.put(shared(peer), '1', ticked))]
+  ])('a tick by %s leaves a rename that has reached only the servers', async (_call, tick) => {
     const cluster = await guardedCluster(1)
-    const costs = (peer: Peer) => peer.collection('u', { of: cost })
+    const costs = shared
     const [hers, his] = [await cluster.client(own('u')), await cluster.client(own('u'))]
     await cluster.ask(his, peer => costs(peer).put('1', pizza))
     await cluster.ask(hers, peer => costs(peer).get('1'))
     await cluster.ask(his, peer =>
       costs(peer).update('1', old => old && { ...old, title: 'Tonno' })
     )
-    await cluster.ask(hers, peer => costs(peer).put('1', { ...pizza, isPaid: true }))
+    await cluster.ask(hers, tick)
     const { value, conflicts } = await cluster.ask(his, peer => costs(peer).get('1'))
     expect([value, conflicts]).toEqual([{ ...pizza, title: 'Tonno', isPaid: true }, undefined])
+  })
+
+  test.each<[string, (peer: Peer, options: { expiresAt?: number }) => Promise<unknown>]>([
+    ['a put', (peer, options) => shared(peer).put('1', ticked, options)],
+    [
+      'a put in a batch',
+      (peer, options) => peer.batch(batch => batch.put(shared(peer), '1', ticked, options))
+    ]
+  ])('%s over an outdated copy sets its expiry, and lifts none in silence', async (_call, tick) => {
+    const cluster = await guardedCluster(1)
+    const [hers, his] = [await cluster.client(own('u')), await cluster.client(own('u'))]
+    const expiresAt = 4_000_000_000_000
+    const rename = async (title: string, options = {}) => {
+      await cluster.ask(his, peer => shared(peer).put('1', pizza, { expiresAt: Infinity }))
+      await cluster.run(60_000)
+      await cluster.ask(hers, peer => shared(peer).get('1'))
+      await cluster.ask(his, peer => shared(peer).put('1', { ...pizza, title }, options))
+    }
+    await rename('Tonno')
+    await cluster.ask(hers, peer => tick(peer, { expiresAt }))
+    const { siblings } = await cluster.ask(his, peer => peer.get(['u', '1']))
+    expect(siblings).toMatchObject([{ expiresAt }])
+    await rename('Funghi', { expiresAt })
+    await expect(cluster.ask(hers, peer => tick(peer, {}))).rejects.toMatchObject({
+      details: { refusal: 'entry expires' }
+    })
   })
 
   /** Ada and Ben put one entry while they are apart, over a `first` value. */
@@ -282,6 +317,26 @@ describe('on a ring', () => {
       return costs.get('1')
     })
     expect([value, conflicts]).toEqual([{ euros: 2, cents: 200 }, undefined])
+  })
+
+  test('two fields whose paths have one name are decided apart', async () => {
+    const of = map(map(text()))
+    const values = ['x', 'y', 'z'].map(each => ({ 'a.b': { c: each }, a: { 'b.c': `${each}2` } }))
+    const { at } = await afterTwoPuts(of, values)
+    await at(cem, async peer => {
+      const costs = peer.collection('costs', { of })
+      const { value, conflicts } = await costs.get('1')
+      const both = conflicts?.['a.b.c'] ?? []
+      expect(withWinners(value, conflictsByField(conflicts))).toEqual([values[1]])
+      await expect(resolveConflicts(costs, '1', both, { value: 'y' })).rejects.toMatchObject({
+        code: 'ERR_OPTIONS'
+      })
+      const chosen = both.find(each => each.value === 'y')
+      await resolveConflicts(costs, '1', chosen, { value: 'y' })
+      const item = await costs.get('1')
+      expect(item.value).toEqual({ 'a.b': { c: 'y' }, a: { 'b.c': 'z2' } })
+      expect(losersOf(item)).toEqual({ 'a.b.c': ['y2'] })
+    })
   })
 
   test('resolveConflicts refuses what it would have to guess', async () => {
