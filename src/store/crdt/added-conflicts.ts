@@ -1,6 +1,7 @@
 /**
- * Gives an entry losing values that it has had elsewhere, as in an export or a backup. Each gets a
- * run of its own (`stamps.ts`), so it is concurrent with all that the entry has.
+ * Restores an entry's conflicts from an export or a backup, which list each losing value with its
+ * writer and its time. Each such value gets a stamp with a new run (`stamps.ts`), which no stored
+ * value can have replaced. So a merge keeps it beside the value that is shown.
  */
 import type { Random } from '../../dynamo/ports/random.ts'
 import type { Conflict } from '../api/conflicts.ts'

@@ -86,7 +86,10 @@ interface RegisterChange {
   readonly original: readonly Dotted[]
 }
 
-/** True if a register has gained or lost a value that a user wrote, or has another stamp. */
+/**
+ * True if a register has gained or lost a value that a user wrote, or has another stamp. If Ben may
+ * edit only `done`, this keeps him from adding or dismissing a conflict of the title.
+ */
 export function changesValues(
   type: DataType<unknown> | undefined,
   { before, after, original }: RegisterChange,

@@ -1,7 +1,8 @@
 /**
  * Lists and ends the conflicts of an entry. A register with concurrent values (`stamps.ts`) shows
  * the latest, its *winner*. Each other value is a *loser*, and is a conflict if it says something
- * else than the winner.
+ * else than the winner. A *resolution* ends conflicts: by a *choice* of the field's new value, or by
+ * a *dismissal*, which keeps the winner.
  *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes.
@@ -50,6 +51,7 @@ interface Register {
   readonly nodeNames: Path
 }
 
+/** A register with its different values. */
 interface Contest extends Register {
   readonly winner: Candidate
   readonly losers: readonly Candidate[]
@@ -110,7 +112,10 @@ function* registersIn(parent: Register): Iterable<Register> {
   }
 }
 
-/** Whoever creates an entry states every field. This is true for one that she has left empty. */
+/**
+ * True for the default with which an entry was created. Ada and Ben both create "milk", and only Ada
+ * adds a note. Ben's empty note is no value that anybody has typed, so it is no conflict.
+ */
 export function isUnset(type: DataType<unknown>, write: Dotted): boolean {
   const isFirst = isStamped(write) ? !hasPast(write) : write[TIME] === 0
   return isFirst && isSameJson(parsed(write[JSON_TEXT]), type.read(emptyNode))
@@ -124,7 +129,8 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
   const isUpgrade = (write: Dotted): boolean => upgraders.has(write[ACTOR])
   const versionsBehind = (write: Dotted): number =>
     isStamped(write) ? store.version - versionOf(write) : 0
-  // An upgrade dates its result one millisecond after the value that it converts, for each version.
+  // `source` is the value that the winner was converted from, and so no rival of it. An upgrade dates
+  // its result one millisecond after that value, for each version.
   const source = isUpgrade(latest)
     ? others.find(write => latest[TIME] - write[TIME] <= versionsBehind(write))
     : undefined
@@ -180,6 +186,7 @@ export function endingsOf(
     const own = conflicts.filter(each => isSameJson(each.path, path))
     const isKept = choice === undefined || isSameJson(choice.value, winner.value)
     const seen = choice === undefined ? own : own.flatMap(each => [each, each.shown])
+    // A value ends only if the caller has seen its latest write: Cem may have typed it again since.
     const ended = (isKept ? losers : [winner, ...losers]).flatMap(({ value, writes }) =>
       seen.some(each => isSameJson(each.value, value) && writes[0][TIME] <= each.wallTimeMs)
         ? writes

@@ -56,7 +56,7 @@ interface Deleted {
   readonly bytes: number
   readonly expiresAtMs: number
   readonly atMs: number
-  /** The number of this page's first edit of the entry since. Only that one can be an undo. */
+  /** The `Writer.number` of this page's first edit after the delete. Only that edit can be an undo. */
   nextEdit?: number
 }
 
@@ -158,7 +158,10 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
   )
 }
 
-/** The stamped values come back as they were, with their conflicts. */
+/**
+ * The register into which an undo has written `value`, with its `old` stamps and conflicts again.
+ * `old` has the latest value first.
+ */
 function restoredRegister(value: Dotted, old: readonly Dotted[]): DotNode {
   const stamped = old.filter(isStamped)
   const [shown] = old

@@ -68,6 +68,7 @@ export function edited<Value>(
 }
 
 /**
+ * True if a put *states* every field, which is to write it with a new time even if it is unchanged.
  * A put over a record or a map states only what differs. Otherwise Ada's tick, saved as
  * `{ ...item, done: true }`, would restate the title that Ben has just corrected. A put that differs
  * in nothing can only be meant to assert the whole value.

@@ -1,4 +1,9 @@
-/** What the app's `upgrade` makes of a losing value that was written in an earlier schema version. */
+/**
+ * Converts the losing value of a conflict (`conflicts.ts`) that is of an earlier schema version. Ada's
+ * 2 euros have lost to Ben's 3, and version 2 stores cents in that field. Her value must then read as
+ * 200. `upgrade` takes only whole entries, so her value is put into the entry's *original*, its state
+ * before the upgrade (`originals.ts`), and that is converted.
+ */
 import type { DataType } from '../api/data-types.ts'
 import { valueAt, withValueAt } from '../support/value-path.ts'
 import type { Convert, Ending } from './conflicts.ts'

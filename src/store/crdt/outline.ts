@@ -32,7 +32,7 @@ import {
   type DotStore
 } from './dot-store.ts'
 
-/** These annotations are large or quote values, and the stored entry has them anyway. */
+/** An outline lacks these annotations, which are large or quote values. The stored entry has them. */
 const leftOut: ReadonlySet<string> = new Set([
   ATTEMPTS_NODE,
   FINGERPRINTS_NODE,

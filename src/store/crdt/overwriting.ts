@@ -1,5 +1,7 @@
 /**
- * Detects a lost update: whether an edit of a stale copy would undo what others have done since.
+ * Detects a lost update: whether an edit of a stale copy would undo what others have done since. Ada's
+ * screen has yesterday's entry, and she adds a size to an array in a register. Ben has added a colour
+ * meanwhile. Her array would replace his, so her update runs again on his value (`entry-write.ts`).
  *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes.

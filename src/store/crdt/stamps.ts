@@ -6,8 +6,11 @@
  *
  * A value's *stamp* is a dotted version vector (Preguiça et al. 2010), in the place of its actor.
  * Its replica ids are *runs*: a run is a series of values that one page or process has written into
- * one register, each on top of the one before. The vector, its *past*, is bounded. A forgotten run
- * shows an old value as a conflict, and never loses one.
+ * one register, each on top of the one before. A value's counter is its position in its run.
+ *
+ * The vector is the stamp's *past*, and is bounded. Say that Ada renames an item in five visits, while
+ * Ben's phone keeps the first title. Her last stamp has forgotten that title's run. If his copy is
+ * merged now, the old title shows as a conflict. So forgetting never loses a value.
  *
  * | part of `*Qx3fk9ZbA{2}7hTq0(4)<mbc1x2k0>` | is |
  * | --- | --- |
@@ -33,7 +36,7 @@ import { tagLength } from './bylines.ts'
 import { creationTag, twoDigitsOf } from './compact-stamps.ts'
 import { ACTOR, byTime, COUNTER, JSON_TEXT, TIME } from './dot-store.ts'
 
-/** The values that a stamp stands for. */
+/** The values that a stamped value has replaced. */
 interface Past {
   /** The last counter of each run, the most recent run first. */
   readonly runs: Map<string, number>
@@ -68,7 +71,7 @@ export const isWellFormed = ([stamp, counter]: Dotted): boolean =>
   counter < 1e15 &&
   /^\*[\w-]{9}(\{\d+\})?([\w-]{5}(\(\d{1,15}\))?|<[12]?[\da-z]{1,10}>)*$/.test(stamp)
 
-/** False for a value that has replaced none, as far as it tells. */
+/** False for a value that has replaced no other, as far as its stamp remembers. */
 export function hasPast(value: Dotted): boolean {
   const past = emptyPast()
   if (isStamped(value)) addPastOf(past, value)
@@ -109,7 +112,10 @@ function addValues(past: Past, values: readonly Dotted[]): Past {
   return past
 }
 
-/** The actors of devices have a full stop. Those of release 0.1.0 have none, which does no harm. */
+/**
+ * True for the result of an upgrade, whose actor has no full stop, unlike that of a device. It is
+ * also true for an edit of release 0.1.0, which costs only one needless run in a past.
+ */
 const isOfUpgrade = ([actor]: Dotted): boolean => /^[^*.][^.]*$/.test(actor)
 
 /** An upgrade may be made again under another name, so its result is known by its content. */
@@ -123,7 +129,7 @@ export const hasSeenResult = (values: readonly Dotted[], result: Dotted): boolea
 const runName = (id: number): string =>
   toBase64Url(Uint8Array.of(id >> 24, id >> 16, id >> 8, id)).slice(0, runLength)
 
-/** These values, and all that they have replaced. */
+/** The past of a new value that replaces these: the values themselves, and all that they have replaced. */
 function historyOf(values: readonly Dotted[]): Past {
   const past = addValues(emptyPast(), values)
   for (const value of values) if (isStamped(value)) addPastOf(past, value)
@@ -205,7 +211,7 @@ export class Runs {
   readonly #random: Random
   /** The last value of each run, and the number of the edit that wrote it. */
   readonly #lastValues = new RecentMap<string, { counter: number; edit: number }>(editedEntriesMax)
-  /** The ids of a page's runs count up from a random number. */
+  /** The ids of a page's runs count up from this random number, so no two of them are equal. */
   #firstId: number | undefined
   #begun = 0
 
@@ -248,8 +254,10 @@ export class Runs {
   }
 
   /**
-   * A run goes on only from its last value, because a counter stands for all values before it. An
-   * edit that is computed again may go on too, since it replaces its own first result.
+   * A run goes on only from its last value, because a counter stands for all values before it. Say
+   * that Ada has written the values 1 and 2, and a lagging owner shows her only 1. A value 3 would
+   * replace 2, which is not on her screen, so her edit begins a new run. An edit that is computed
+   * again may go on in any case, since it replaces only its own first result.
    */
   #runToContinue({ runs }: Past, edit: number): string | undefined {
     for (const [run, counter] of runs) {

@@ -3,9 +3,11 @@
  * `cents` from `euros`. If Ben's old tab corrected `euros` afterwards, nobody would ever see that.
  *
  * His tab lacks that function, so a newer app notes in each entry which fields it reads: its
- * *sources*. The actor of such an annotation is a list with one item on each line: the version of
- * the old app, and the sources' node names. Its time is the newer version. An entry that is no
- * record is one source, with the empty name.
+ * *sources*. The newer app finds them by *trials*, which are calls of `upgrade` whose results are
+ * thrown away. An entry that is no record is one source, with the empty name.
+ *
+ * The annotation has a tuple (`dot-store.ts`) for each old version. `["1\n.euros", 1, 2, "0"]` says
+ * that the upgrade from version 1 to 2 reads `euros`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { DataType, Dotted } from '../api/data-types.ts'

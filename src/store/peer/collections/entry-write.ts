@@ -12,7 +12,8 @@
  *
  * The `edit` is the call's entry among the tab's pending edits, which the screen shows. Its
  * `previous` is the pending edit that it builds on. `isKept` says that siblings come from this
- * device's cache, and not from the owners.
+ * device's cache, and not from the owners. A put over a record or a map is applied to that cached
+ * copy, even if the owners have answered (`put-on-copy.ts`).
  */
 import { withoutValue } from '../../../dynamo/core/identifiers.ts'
 import { folded } from '../../../dynamo/core/request-names.ts'

@@ -263,7 +263,10 @@ export function dataTypeFormat<Value>(
     const store = isNew ? withOriginal(written, noOriginal) : written
     return store.version === version ? withSources(of, store, upgrade) : store
   }
-  /** The value of a write, if that adds no fault to the entry, or to the one that it puts back. */
+  /**
+   * A copy of the value to write. It throws for a schema issue that the entry does not have already.
+   * For an undo, that entry is the deleted one.
+   */
   const fitting = (given: Value, current: DotStore | undefined): Value => {
     const earlier = current ?? undo?.deleted()
     return jsonCopy(validated(schema, given, () => earlier && valueOf(earlier), of))

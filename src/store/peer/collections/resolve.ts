@@ -1,6 +1,7 @@
 /**
- * `resolveConflicts`. It is a function and not a method, so that it works on whatever has a
- * collection's `update`, and a page that resolves nothing does not load it.
+ * The call by which an app ends conflicts. It is an `update` that also names the conflicts that its
+ * caller has seen, and `crdt/conflicts.ts` ends those. It is a function and not a method, so that it
+ * works on whatever has a collection's `update`, and a page that resolves nothing does not load it.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Collection } from '../../api/collections.ts'
