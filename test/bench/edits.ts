@@ -21,9 +21,9 @@ const entries = 10_000
 const edits = 5000
 
 /** The bytes of an entry that a `peer` has just created. */
-async function newBytesAt(peer: Nodejs.Peer, id: string): Promise<number> {
-  await peer.collection('u', { of: typeOf(today.types) }).put(id, milk)
-  return (await peer.get(['u', id])).values[0]?.length ?? 0
+async function newBytesAt(peer: Nodejs.Peer, list: string, id: string): Promise<number> {
+  await peer.collection(list, { of: typeOf(today.types) }).put(id, milk)
+  return (await peer.get([list, id])).values[0]?.length ?? 0
 }
 
 /** A new entry on real peers of each kind. Its size in 0.10.0 depends on neither peer nor id. */
@@ -37,7 +37,9 @@ async function rowsOfNewEntries(): Promise<readonly string[][]> {
   }
   const rows = []
   for (const [place, peer] of Object.entries(peers)) {
-    const sizes = await Promise.all(['milk', crypto.randomUUID()].map(id => newBytesAt(peer, id)))
+    const sizes = await Promise.all(
+      ['milk', crypto.randomUUID()].map(id => newBytesAt(peer, place, id))
+    )
     const theirs = bytesAfter(oldRelease, 0, 1, 1)
     rows.push(rowOf(`bytes when it is new, ${place}`, Math.max(...sizes), theirs))
   }
