@@ -236,13 +236,41 @@ class CollectedBatch {
    * Makes the write for the key with this index, from the siblings that the running peer has read.
    */
   writeAt(index: number, round: UpdateRound): PlannedWrite | undefined {
-    const { siblings, plan } = round
-    const { batchKey, steps } = this.#keySteps[index] as KeySteps
+    const { siblings } = round
+    const keySteps = this.#keySteps[index] as KeySteps
+    const { batchKey } = keySteps
+    const write = this.#writeOf(keySteps, round)
+    const bytes = write?.value?.length ?? 0
+    withKeyInErrors(batchKey.key, () => mustFit(bytes))
+    this.#bytes += batchKey.key.length + bytes
+    if (this.#bytes > batchBytesMax) throw tooLarge()
+    // The delete of a key that has no value is left out.
+    const mayExist = 'context' in batchKey || siblings.some(({ value }) => value !== undefined)
+    return write?.value !== undefined || mayExist ? write : undefined
+  }
+
+  /** The round has a copy only if the key's first step is a put (`put-on-copy.ts`). */
+  #writeOf(keySteps: KeySteps, round: UpdateRound): PlannedWrite | undefined {
+    const format = keySteps.steps[0]?.format
+    const copy = format && outdatedCopy(format, round)
+    const write = this.#runSteps(keySteps, copy ?? round.siblings, round)
+    if (format === undefined || copy === undefined || write?.value === undefined) return write
+    const edit = { base: copy, own: write.value }
     const { editor } = this.dependencies
-    // The round has a copy only if the key's first step is a put.
-    const entryFormat = steps[0]?.format
-    const copy = entryFormat && outdatedCopy(entryFormat, round)
-    let current: Siblings = copy ?? siblings
+    const value = withKeyInErrors(keySteps.batchKey.key, () =>
+      mergedWithUnseen(format, edit, round.siblings, (own, beside) => editor.sibling(own, beside))
+    )
+    return { ...write, value }
+  }
+
+  /** Runs the steps of one key in their order, the first of them on `base`. */
+  #runSteps(
+    { batchKey, steps }: KeySteps,
+    base: Siblings,
+    round: UpdateRound
+  ): PlannedWrite | undefined {
+    const { siblings, plan } = round
+    let current = base
     let write: PlannedWrite | undefined
     for (const step of steps) {
       const value = withKeyInErrors(batchKey.key, () => step.valueAfter(current, round))
@@ -257,23 +285,10 @@ class CollectedBatch {
         write = { ...write, seen: leavingOut(plan.seen, siblings.filter(step.spares)) }
       if (step === steps.at(-1)) break
       // The next step sees this step's value as the key's only sibling.
-      const own = value && editor.sibling(value, current)
+      const own = value && this.dependencies.editor.sibling(value, current)
       current = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
     }
-    if (entryFormat && copy && write?.value) {
-      const edit = { base: copy, own: write.value }
-      const value = withKeyInErrors(batchKey.key, () =>
-        mergedWithUnseen(entryFormat, edit, siblings, (...own) => editor.sibling(...own))
-      )
-      write = { ...write, value }
-    }
-    const bytes = write?.value?.length ?? 0
-    withKeyInErrors(batchKey.key, () => mustFit(bytes))
-    this.#bytes += batchKey.key.length + bytes
-    if (this.#bytes > batchBytesMax) throw tooLarge()
-    // The delete of a key that has no value is left out.
-    const mayExist = 'context' in batchKey || siblings.some(({ value }) => value !== undefined)
-    return write?.value !== undefined || mayExist ? write : undefined
+    return write
   }
 
   noteSuccess(): void {
