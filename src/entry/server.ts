@@ -84,13 +84,14 @@ export function serveUsers(peer: Peer, options: ServeUsersOptions): UserServer {
  * Deletes an entry together with its history and its shared text, as a data protection request
  * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
  * earlier changes that still wait, so remove its data from other services yourself. The files that
- * the entry refers to stay, so read it and its `conflicts` first, and delete them with `mesh.files.delete`. If
- * it rejects, call it again. `peer` is that of the back end.
+ * the entry refers to stay, so read it and its `conflicts` first, and delete them with
+ * `mesh.files.delete`. If `eraseEntry` rejects, call it again. `peer` is that of the back end.
  *
- * Pass the entry's own list, such as `team.visits.in('2027-03')`. The call may take four seconds.
- * The entry's rows in the lists of the option `derived` go too, and a hook on such a list may
- * still get the deleted row. If you call `derive` yourself, erase each row as well. What an
- * action, a hook or a job has copied into a plan or a step's result can stay for 60 days.
+ * As `collection`, pass the very list that has the entry, such as `team.visits.in('2027-03')`. The
+ * call may take four seconds. The entry's rows in the lists of the option `derived` go too, and a
+ * hook on such a list may still get the deleted row. If you call `derive` yourself, erase each row
+ * as well. What an action, a hook or a job has copied into a plan or a step's result can stay for
+ * 60 days.
  *
  * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
  *

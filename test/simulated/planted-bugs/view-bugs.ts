@@ -279,8 +279,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'write-waits-for-first-rows',
     breaks: 'an edit is lost if its page is closed while lists are still being read',
     file: 'store/peer/tabs/carrier.ts',
-    find: 'tab.headStart.end()\n    const release',
-    replace: 'const release',
+    find: 'tab.headStart.end()\n    // `tab.direct`',
+    replace: '// `tab.direct`',
     foundBy: 'nodejs/store/tabs/head-start.test.ts'
   }
 ]
