@@ -1,7 +1,9 @@
 /**
  * The unencrypted frame around a *segment*, which is one batch of edits in a group's mailbox. The
  * relay reads the header, and checks the signature against the mailbox's id, so it needs no
- * accounts. A *listing* is the names of a mailbox's segments (`listing.ts`). Numbers are big-endian.
+ * accounts. A *listing* is the names of a mailbox's segments (`listing.ts`).
+ *
+ * The sizes below are in bytes, and numbers are big-endian.
  *
  *     "DMB" | format (1) | flags (1) | number (4) | previous digest (16) | kept digest (16) |
  *     count (2) | replaced numbers (4 each) | ciphertext | signature (64)

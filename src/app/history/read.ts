@@ -36,18 +36,23 @@ export interface EntryHistory<Value = unknown> {
  * in the model. It gives the newest 100 records, and takes `{ limit }` for more. Throws
  * `ERR_OPTIONS`.
  *
- * A write that changes nothing has no record. That of a dismissed conflict has the losing value as
- * its `before`. If Ben types "Gas smell" into a field, that is one
- * record, which ends when he pauses for five seconds or anything else changes in the entry. Typing
- * is what inserts or deletes text at one place, so a replaced value always gets a record of its
- * own.
+ * A write that changes nothing has no record. A write that dismisses a conflict has a record, whose
+ * `before` shows the value that had lost the conflict.
+ *
+ * Typing is combined into one record. If Ben types "Gas smell" into a field, his record ends when
+ * he pauses for five seconds, or when anything else changes in the entry. A write counts as typing
+ * if it inserts or deletes text at one place, so a replaced value always gets a record of its own.
  *
  * If Ada and Ben edit one entry in the same moment on two servers, both records have the same
  * `before`.
  *
- * A history has a quota of its own, and is in a backup, but not in an undo or an export. If a user
- * may read it, it counts as a further collection in the limit on her teams. Keep the option
- * `history` for as long as there are records, or a deleted team's records stay until they expire.
+ * A history has a quota of its own. A backup includes it, but an undo or an export does not.
+ *
+ * The more collections a user may read, the fewer teams she can be in, because her ticket has room
+ * for only so many permissions. A history that she may read counts as one more collection.
+ *
+ * Keep the option `history` in the model for as long as there are records. Without the option, the
+ * records of a deleted team stay until they expire.
  *
  * @example const ofMilk = historyOf(items, 'milk', { limit: 20 })
  */

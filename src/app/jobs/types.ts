@@ -32,9 +32,9 @@ export interface RunningJob<Rules = unknown> extends JobTools<Rules> {
 export interface JobDefinition<Input = never, Rules = unknown> {
   /**
    * Does the work, within `timeoutMs`. It runs again if it throws, or if its back end crashes: soon
-   * at first, and then about twice a minute. An error with `retryAfterMs` delays the next attempt
-   * by up to a day, unless the server restarts. With a minute or more, the job is listed as stuck
-   * at once. A scheduled run has no input.
+   * at first, and then about twice a minute. If the thrown error has a property `retryAfterMs`, the
+   * next attempt waits that long, up to a day, unless the server restarts. If `retryAfterMs` is a
+   * minute or more, the job is listed as stuck at once. A scheduled run has no input.
    */
   readonly run: (input: Input, job: RunningJob<Rules>) => unknown
   /**
@@ -124,7 +124,7 @@ export interface Jobs {
    * option `jobs` lacks.
    *
    * The input is JSON of up to 256 KiB. It is in no log and in no list of stuck jobs, and is
-   * deleted when the job is done, so it may have a secret link.
+   * deleted when the job is done, so it may contain a secret, such as a sign-in link.
    *
    * @example await mesh.jobs.start('mail', { to: 'ada@example.com' }, { at: Date.now() + 60_000 })
    */

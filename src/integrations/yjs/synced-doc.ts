@@ -7,8 +7,9 @@ import type { DocAwareness } from './awareness.ts'
 export interface DocOptions {
   /**
    * Called when a save or a read fails, a stored value is no Yjs update, cursors cannot be shared,
-   * or an observer throws. A failure that lasts is told once. Saves and reads are tried again by
-   * themselves. It is also called after `forget`: take the document off the screen then.
+   * or an observer throws. A lasting failure is reported once. Saves and reads are retried
+   * automatically. It is also called after `peer.forget()` has deleted the device's data, as at a
+   * sign-out. Take the document off the screen then.
    */
   readonly onError?: ((error: StoreError) => void) | undefined
   /**
@@ -18,11 +19,13 @@ export interface DocOptions {
    */
   readonly awareness?: DocAwareness | undefined
   /**
-   * With `replicas: 'all'`, true makes `caughtUp()` and `isCaughtUp` wait until this device has
-   * once synced with another member. The founder of a group then waits for her first friend. At
-   * each start they also wait for the news in the mailbox, unless its relay is away. By default, a
-   * member is caught up with its own data, even if it has met nobody. Insert a founder's template
-   * where your app creates the invite.
+   * Applies with `replicas: 'all'`. By default, a member counts as caught up with its own data,
+   * even if it has met nobody. With true, `caughtUp()` and `isCaughtUp` wait until this device has
+   * once synced with another member. At each start they also wait for the news in the mailbox,
+   * unless its relay cannot be reached.
+   *
+   * The founder of a group then waits until her first friend joins. So if her document should begin
+   * with some text, insert that where your app creates the invite, and not after `caughtUp()`.
    * @default false
    */
   readonly waitForGroup?: boolean | undefined
@@ -39,18 +42,25 @@ export interface DocStatus {
    */
   readonly isDeleted: boolean
   /**
-   * Where the edits are. It is `'refused'` for as long as there is an `error`. `peer.sync()` and
-   * the state of the document's list count typed text too. With a session, the browser asks before
-   * it leaves a page that is `'saving'`.
+   * How far the edits have got, such as `'saving'` or `'on the server'`. It is `'refused'` for as
+   * long as there is an `error`. Edits of the document also show in `peer.sync()`, and in the sync
+   * state of the document's list. With a session, the browser asks before it leaves a page that is
+   * `'saving'`.
    */
   readonly sync: SyncState
   /**
-   * Why the document cannot be saved, or not all of it be read. It passes with its cause, unless
-   * the peer has stopped. After `ERR_FORBIDDEN` or another refusal, the edits stay in
-   * `peer.refused()`, also after a reload, and those that lacked a permission are sent when the
-   * user may write again. If an edit could not be stored, it waits in the `Doc`, and a sign-out
-   * warns of it. `ERR_DELETED` is told at each opening, until you delete `details.keys`. With
-   * `ERR_VALUE_MALFORMED`, the value at `details.key` is no update in Yjs's first format. That
+   * Why the document cannot be saved, or cannot be read in full. The error is cleared when its
+   * cause is gone, unless the peer has stopped.
+   *
+   * After `ERR_FORBIDDEN` or another refusal, the edits stay in `peer.refused()`, also after a
+   * reload. Those that lacked a permission are sent when the user may write again. If an edit could
+   * not be stored, it waits in the `Doc`, and a sign-out warns of it.
+   *
+   * `ERR_DELETED` means that edits of this device cannot be shown, because their document was
+   * deleted. Offer `details.text` to the user, and then delete the keys in `details.keys`. Until
+   * you do, the error comes back each time the document is opened.
+   *
+   * With `ERR_VALUE_MALFORMED`, the value at `details.key` is no update in Yjs's first format. That
    * value is never changed or deleted, and the rest of the document is shown and saved.
    */
   readonly error: StoreError | undefined

@@ -114,7 +114,7 @@ export class VirtualTime {
   #push(atMs: number, order: number, act: () => void): void {
     const times = this.#times
     let index = times.length
-    // The newest event is behind all others of its moment.
+    // Only the times need comparing, because the new event comes after all others of its moment.
     while (index > 0) {
       const parent = (index - 1) >> 1
       if ((times[parent] as number) <= atMs) break

@@ -49,7 +49,7 @@ export class HandedSockets {
     this.#upgrade = upgrade
   }
 
-  /** Counts the pending connections at all ports of the peer, if they have recently sent bytes. */
+  /** The number of pending connections that have recently sent bytes, at all ports of the peer. */
   get pendingConnections(): number {
     return this.#entrance.pendingConnections
   }

@@ -18,7 +18,10 @@ export interface Header {
   readonly line: number
   /** The number of characters before the header. */
   readonly offset: number
-  /** True if a program has put its texts in quotes, so that a space in an id is no mistake. */
+  /**
+   * True if the header begins with a quote. The file is then taken for the exact output of a
+   * program, so the import keeps the spaces around its ids, which it would otherwise trim.
+   */
   readonly isQuoted: boolean
   readonly options: Options
 }

@@ -66,10 +66,11 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
   }
 
   /**
-   * The owners that can be asked now. Durable owners come first, in the order in which they
-   * coordinate puts, because the coordinator of a put has the write before any other owner does.
-   * Among equal owners, a server prefers itself, and a client prefers its gateway. A browser asks
-   * itself last.
+   * The owners that can be asked now, best first. The caller's `preferred` owner, such as the one
+   * that has answered last, comes before all others. Durable owners follow, in the order in which
+   * they coordinate puts, because the coordinator of a put has the write before any other owner
+   * does. Among equal owners, a server prefers itself, and a client prefers its gateway. A browser
+   * that may have missed writes asks itself last.
    */
   inOrder(preferred?: PeerId): readonly PeerId[] {
     return this.#ranked(preferred).filter(peer => this.#isConnected(peer))
@@ -94,7 +95,7 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
     return this.dependencies.routing.isReachable(peer) && !this.#isConnected(peer)
   }
 
-  /** True if no owner is missing among these peers, whether it can be reached or not. */
+  /** True if `peers` includes every owner of the list, even the owners that are unreachable. */
   areAll(peers: readonly PeerId[]): boolean {
     return ownersInBoth(this.dependencies.routing.rings(), this.partition).every(owner =>
       peers.includes(owner)

@@ -92,7 +92,8 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
 
   /**
    * True if this owner has acknowledged a put that was sent after `sinceMs`, and usually needs less
-   * than a tenth of the time that has passed since.
+   * than a tenth of the time that has passed since. A put that has waited since `sinceMs` learns
+   * from this that only its own coordinator is slow, and that the cluster is not overloaded.
    */
   hasOutrun(peer: PeerId, sinceMs: number): boolean {
     const health = this.#peers.get(peer)

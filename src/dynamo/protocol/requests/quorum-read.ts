@@ -138,9 +138,10 @@ export abstract class QuorumRead<
   }
 
   /**
-   * Takes a peer's reply out of the quorum, and returns true, if R other owners in each ring have
-   * replied without gaps. A read does that when time runs short, and only this peer holds a value
-   * that has not arrived yet.
+   * Takes the reply of `peer` out of the quorum, and returns true, if R other owners in each ring
+   * have replied without gaps. A get calls this shortly before its deadline, if `peer` alone has
+   * listed a sibling, and has not sent that sibling's value. Otherwise one faulty peer could block
+   * every read of the key.
    */
   protected discount(peer: PeerId): boolean {
     const { serving, next } = this.dependencies.routing.rings()
@@ -228,9 +229,14 @@ export abstract class QuorumRead<
   }
 
   /**
-   * True when R replies count in each ring (`#countedIn`). A sloppy read also settles for less:
-   * once no other owner can reply, any R replies are enough if one of them counts. After the wait
-   * for peers to come back, it is also enough that one of them holds a value.
+   * True when the read has enough replies to answer. Not every reply counts for a quorum:
+   * `#countedIn` says which do. A strict read needs R replies that count, in each ring.
+   *
+   * A sloppy read also accepts R replies of which fewer count, but only when no other owner is
+   * expected to reply. One of these must then be true:
+   *
+   * - At least one of the replies counts in the serving ring.
+   * - The wait for peers to come back is over, and at least one of the replies holds a value.
    */
   #hasReadQuorum(): boolean {
     const { partition, owners } = this
@@ -275,8 +281,8 @@ export abstract class QuorumRead<
    *   nothing.
    * - Any other browser may have missed writes while it was closed. Say that Ada reads with R=2,
    *   and her own replica and a fallback have replied. Both may lack the latest write
-   *   (`areUnproven`), and the store would refuse such an answer. So the read waits for the owners
-   *   that it has asked.
+   *   (`areUnproven`), while an owner that has it is about to reply. So the read waits for the
+   *   owners that it has asked.
    */
   #needsPendingReply(): boolean {
     const { routing } = this.dependencies

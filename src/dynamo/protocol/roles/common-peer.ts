@@ -99,9 +99,12 @@ export interface RingPeerOptions
   readonly hashes: StoredHashes
   /** The stored row at `contactKey`. */
   readonly contactRow: Uint8Array | undefined
-  /** The stored row at `unreceivedKey`. */
+  /** The stored row at `unreceivedKey`, with the partitions that this peer has not received. */
   readonly unreceivedRow?: Uint8Array | undefined
-  /** The stored row at `unsharedKey`. */
+  /**
+   * The stored row at `unsharedKey`, which says whether others may lack a write of this full
+   * replica.
+   */
   readonly unsharedRow?: Uint8Array | undefined
   readonly firstSyncRows?: FirstSyncRows | undefined
   /** @default `gravesBytesMaxDefault` */
@@ -112,7 +115,7 @@ export interface RingPeerOptions
   readonly fixedRows?: readonly BatchOperation[]
   /** The peers to join by: their ids, or their addresses where those have none. */
   readonly entryPeers?: readonly string[]
-  /** True if it finds the other members at relays alone. */
+  /** True if this peer finds the other members at relays alone. */
   readonly meetsAtRelays?: boolean
   /** True if members that this peer never meets may share its data. @default false */
   readonly hasMailbox?: boolean
@@ -121,7 +124,10 @@ export interface RingPeerOptions
   readonly isSpareKey?: (key: Uint8Array) => boolean
   /** The application's validator of writes. @default none */
   readonly writeCheck?: WriteCheck
-  /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
+  /**
+   * A record with more bytes of values than this is sent in parts.
+   * @default `partBytesMaxDefault`
+   */
   readonly partBytesMax?: number
   /** Age at which a tombstone that all owners hold is reaped. */
   readonly tombstoneGraceMs: number
@@ -171,7 +177,7 @@ export abstract class CommonPeer implements Routing {
   readonly io: Io
   readonly random: Prng
   readonly fixedRows: readonly BatchOperation[]
-  /** Bytes of values in one part of a record. */
+  /** A record with more bytes of values than this is sent in parts. */
   readonly partBytesMax: number
   /**
    * The most siblings that a replica holds of one key. The simulator lowers it, so that a flood

@@ -102,7 +102,7 @@ export class MemberPeer extends CommonPeer {
   readonly readRepair: ReadRepair = new ReadRepair(this)
   /** Counts the records that would be lost with this peer's storage. */
   readonly unsent: UnsentCopies = new UnsentCopies(this)
-  /** Shares the last part of the replica's limits fairly among the peers that write. */
+  /** Reserves a share of the replica's limits, so that a flooding peer cannot block all writes. */
   readonly reserves: Reserves = new Reserves(this)
   readonly admission: AdmissionControl = new AdmissionControl(this)
   readonly shedding: LoadShedding = new LoadShedding(this)

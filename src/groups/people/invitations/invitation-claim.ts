@@ -1,18 +1,19 @@
 /**
- * The guest's side of an invitation, which is a link that admits one person.
+ * The guest's side of an invitation. Two links are involved. The *invitation* is a link that admits
+ * one person, by giving her the *group's link*, which has the secret that the members share.
  *
  * Ada has invited Ben. The invitation is a compare-and-swap *register* at a relay
  * (`invitation-register.ts`), in which Ada has left an *offer* with the group's own invite link.
  * Ben's device reads the offer, and replaces it by a *claim* with his public key. Then nobody else
  * can use the invitation. It takes three steps:
  *
- * 1. Store the claim, its key and the offered link on the device, as a *pending claim*.
- * 2. Write the claim by a compare-and-swap. The link is used only if the register has this claim.
+ * 1. Store the claim, Ben's key pair and the group's link on the device, as a *pending claim*.
+ * 2. Write the claim by a compare-and-swap. The device goes on only if the register has this claim.
  * 3. Add the group to the device, and delete the pending claim.
  *
- * After a crash, the next start or the next opening of the link goes on from the pending claim. So
- * Ben is never left with a used invitation and no group. His device may know the group already, for
- * example because he was removed from it: `offered-link.ts` finds that out.
+ * After a crash, the next start or the next opening of the invitation goes on from the pending
+ * claim. So Ben is never left with a used invitation and no group. His device may know the group
+ * already, for example because he was removed from it: `offered-link.ts` finds that out.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -125,9 +126,12 @@ export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
 }
 
 /**
- * True if this device has joined the group by this invitation, and is still in it. A guest who came
- * just as the link changed counts too: she is marked as removed, but `isAwaited` says that an owner
- * will list her.
+ * True if this device has joined the group by this invitation, and is still in it.
+ *
+ * Say that Ben claims his invitation just as Ada replaces the group's link. Her new roster has no
+ * link for him, so his device marks him as removed. But that roster shows his invitation as open,
+ * so an owner will add him at her next visit. `isAwaited` marks this case, in which Ben counts as
+ * joined.
  */
 function hasJoinedBy(group: KnownGroup, invitationId: string): boolean {
   const { invitation, link } = membershipOf(group)
@@ -159,10 +163,14 @@ async function finishOrRefuse(
 }
 
 /**
- * True if a person who is in the group already must leave the invitation unclaimed: Ada tries the
- * link that she has made for Ben, or it offers a lower role than she has. In all other cases a
- * member uses the invitation up. Otherwise she could save it, and come back by it after her
- * removal.
+ * Decides what happens when a person who is in the group already opens an invitation. As a rule she
+ * claims it, which uses it up. Otherwise she could save it, and come back by it after her removal.
+ *
+ * This returns true in the two cases in which the invitation is meant for somebody else, and so
+ * stays unclaimed:
+ *
+ * - She has made the invitation herself, as when Ada tries out the one that she will send to Ben.
+ * - The invitation offers a lower role than she has.
  */
 function isForAnother(group: KnownGroup, invitationId: string, { role }: Terms): boolean {
   const [roster, self] = [rosterOf(group), ownIdIn(group) ?? '']

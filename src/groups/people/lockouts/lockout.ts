@@ -7,9 +7,10 @@
  *
  * 1. The tablet replaces her keyring (`../keyrings/new-keyring.ts`), and makes a new key in each
  *    group (`../records/lockout-keys.ts`).
- * 2. In each group that Ada does not own, it posts a signed request (`lockout-register.ts`). Ben,
- *    the owner, confirms the request once Ada has told him its code. As an owner, she skips this
- *    step.
+ * 2. In each group that Ada does not own, it posts a signed request (`lockout-register.ts`). The
+ *    thief has her old keys, and can sign such a request too. So each request has a *code*, which
+ *    is a fingerprint of its new key. Ada tells her code to Ben, the owner, and he confirms the
+ *    request that shows it. In a group that she owns, she skips this step.
  * 3. The owner moves the group to a new invite link. The *roster*, which is the owner's signed
  *    announcement of that link, encrypts it for Ada's new key and not for her old ones
  *    (`granting.ts`).
@@ -116,9 +117,13 @@ async function keepsLostDevice(host: PeopleHost, group: KnownGroup): Promise<boo
 }
 
 /**
- * True if the keyring has moved this device to a link that the group's rosters do not announce. A
- * thief can write any link into the keyring, but cannot sign for another owner. So this follows the
- * rosters from `ledFrom`, the link that the device had before it trusted the keyring.
+ * True if the keyring has moved this device to a link that the group's rosters do not announce.
+ *
+ * Ada's tablet follows the links in her keyring, and the thief can write any link there. He could
+ * thus lead the tablet to a group of his own, and the lockout would miss the real group. But he
+ * cannot sign a roster in the name of Ben, the real group's owner. So this starts at `ledFrom`, the
+ * link that the tablet had before it followed the keyring, and checks that the rosters lead from
+ * there to the tablet's present link.
  */
 async function isAtUnannouncedLink(host: PeopleHost, group: KnownGroup): Promise<boolean> {
   const { ledFrom, link } = membershipOf(group)
@@ -126,8 +131,9 @@ async function isAtUnannouncedLink(host: PeopleHost, group: KnownGroup): Promise
   const { invite } = group
   try {
     const { roster } = (await newestRoster(host, { ...group, invite: ledFrom })) ?? {}
-    // If Ada was removed, the newest roster must name her link among those that it replaces.
-    // Otherwise it must announce her link, with the same owner as that link names.
+    // If Ada was removed, her link is an outdated one. It is genuine if the newest roster lists it
+    // among the group's earlier links. Otherwise her link is genuine if it is the one that the
+    // newest roster announces, and both name the same owner (`invite.roster` is an owner's id).
     if (link.isRemoved) return roster?.replaces.includes(linkIdOf(invite)) !== true
     return roster?.link !== linkIdOf(invite) || roster.owner !== invite.roster
   } catch (error) {

@@ -16,10 +16,11 @@ import {
 import { chunksOf } from './backup-source.ts'
 
 /**
- * The checked blocks of a backup, each with the head. The first is empty.
+ * Yields each block of a backup once its checksum is verified, together with the backup's head. An
+ * empty block is yielded first, so that the caller gets the head even of a backup without data.
  *
- * @throws `ERR_BACKUP_CORRUPT`; `ERR_OPTIONS` for a source that gives no bytes; `ERR_IO` when it
- * fails
+ * @throws `ERR_BACKUP_CORRUPT`; `ERR_OPTIONS` for a source that gives no bytes; `ERR_IO` when the
+ * source fails
  */
 export async function* readBackup(
   source: BackupSource

@@ -33,7 +33,10 @@ export interface DeletionScope {
   readonly own: CountedPeer
   /** The peers of closed tabs. */
   readonly others: readonly CountedPeer[]
-  /** The storages without a peer that may have unsent writes. Each counts as one key. */
+  /**
+   * The number of storages on which no peer runs, and which may hold unsent writes. Each counts as
+   * one unsent key.
+   */
   readonly inDoubt: number
   readonly parts: readonly PartCount[]
 }

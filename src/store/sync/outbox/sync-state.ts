@@ -253,8 +253,8 @@ export class SyncStates {
   }
 
   /**
-   * Call when a clear of these lists begins, for which their writes wait. Returns the function to
-   * call when it has ended.
+   * Call when a clear of these lists begins. Writes to the lists wait for the clear. Returns the
+   * function to call when the clear has ended.
    */
   clearing(lists: readonly Uint8Array[]): () => void {
     const prefixes = lists.map(list => toMapKey(listPrefix(list)))
@@ -297,8 +297,8 @@ export class SyncStates {
   }
 
   /**
-   * Marks the scope as `'refused'` until its next write. That is for a failed write for which no
-   * call was rejected.
+   * Marks the scope as `'refused'` until its next write. Use it where no caller gets an error, as
+   * when unsent writes are lost with the device's storage.
    */
   lost(scope: CheckedScope): void {
     this.#recordFailure(scopesOf(scope), Number.POSITIVE_INFINITY)
