@@ -33,7 +33,7 @@ export interface LeftTeam {
   readonly newAdmin?: string | undefined
 }
 
-/** What an erasure has found. One that is repeated counts only what was left. */
+/** What an erasure has found. A repeated erasure counts only what the earlier one has left. */
 export interface Erasure {
   /** The user's name. */
   readonly user: string
@@ -85,12 +85,17 @@ export interface ServeUsersOptions {
 export interface UserServer {
   /**
    * Locks a user out, and erases her private collections, files, actions, memberships and tickets.
-   * It takes some seconds. Once it has begun, a back end completes it, also if it rejects or
-   * crashes. Without `force`, it does not begin, and fails with `ERR_CONFLICT`, if a team's new
-   * admin would get a collection that is closed to her role, or if it would delete a team while
-   * `foundedMax` is 0. If a team's two admins erase their accounts at the same moment, the second
-   * call fails in that way. While one of the two is being erased, the other counts as the last
-   * admin, and cannot leave.
+   * It takes some seconds. Once the erasure has begun, a back end completes it, even if this call
+   * rejects or its process crashes.
+   *
+   * If she is a team's last admin, another member becomes its admin. If she is its only member, the
+   * team is deleted. Without `force`, the call fails with `ERR_CONFLICT` and erases nothing in two
+   * cases: the new admin would gain a collection that is closed to that member's present role, or a
+   * team would be deleted in an app whose users cannot found teams (`foundedMax` is 0).
+   *
+   * While one of a team's two admins is being erased, the other counts as the last admin, and
+   * cannot leave. So if both erase their accounts at the same moment, the second call can fail in
+   * that way.
    *
    * @example const { teams: left, stays } = await mesh.users.erase('ada', { entries: true })
    */

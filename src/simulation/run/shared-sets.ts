@@ -33,7 +33,7 @@ type Elements = readonly string[]
 type Shown = Pick<Item<Elements>, 'value' | 'from'>
 type Watch = (peer: Peer) => AsyncIterable<Shown>
 
-/** Most updates that begin at the same time. */
+/** At most this many updates begin at the same time. */
 const atOnceMax = 6
 const name = 'sets'
 const id = 'all'
@@ -125,7 +125,7 @@ export class SharedSet {
     return this.#startedUpdates >= this.#profile.updates && this.#openCalls === 0
   }
 
-  /** Updates that were acknowledged. */
+  /** How many updates were acknowledged with enough copies (`copiesMin`). */
   get added(): number {
     return this.#mustSurvive.size
   }

@@ -11,7 +11,10 @@
  * that a relay forwards.
  */
 
-/** Keys by which the orders to erase a user, and the rows of members, may exceed `keysMax`. */
+/**
+ * Keys that a replica takes beyond `keysMax`, but only to record the members of teams and the
+ * erasure of users. So a full server can still remove a member or erase a user.
+ */
 export const spareKeysMax = 4096
 /**
  * Rounds in which competing proposals may defeat a call of `agree`, the consensus on one key. It
@@ -31,15 +34,17 @@ export const agreeCallsMax = 4096
  */
 export const actionsMax = 1000
 /**
- * Bytes of the result of a step that are recorded. A larger one is reported, and a run on another
- * back end fails if it uses that result.
+ * Longest result that is recorded for a `step` of an action, a job or a hook, in bytes. A larger
+ * result is reported as an error, and the current run goes on with it. A run on another back end
+ * fails if it uses that result.
  */
 export const stepBytesMax: number = 256 * 1024
 /** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
 export const actionStepMsMax = 60_000
 /**
- * Devices whose actions one back end runs concurrently; the others are queued. After a second, a
- * running action counts only towards a separate limit of the same size for actions of its name.
+ * Devices whose actions one back end runs concurrently; the others are queued. An action that has
+ * run for a second stops counting, so that slow actions do not hold up all others. It still counts
+ * towards a second limit of the same size, on the running actions that have the same name.
  */
 export const concurrentActionsMax = 128
 /** Devices of one user whose actions one back end runs concurrently. */
@@ -58,8 +63,9 @@ export const waitingChangesMax = 50_000
 /** Longest name of a claim in bytes. A longer one fails with `ERR_OPTIONS`. */
 export const claimBytesMax = 1000
 /**
- * The share of each limit on keys, siblings and hints that is held in reserve. Only new writes may
- * use the reserve, and no other peer may use more than half of it.
+ * The share of each limit on keys, siblings and hints that a replica holds in reserve, so that one
+ * flooding peer cannot block all writes. The reserve is for new writes, and not for copies that
+ * arrive by handoff. Any one peer, apart from the replica's own, may use at most half of it.
  */
 export const reservedShare: number = 1 / 16
 /** Senders whose use of a reserve is remembered; the least recent is forgotten first. */
@@ -109,10 +115,10 @@ export const logMsMax: number = 30 * 86_400_000
  */
 export const waitingPutBytesMax: number = 32 * 1024 * 1024
 /**
- * Units of work that may wait for this replica's storage: one per request and one per 16 KiB. Each
- * peer, including this one, may queue as much as is still free, so one peer's flood leaves space
- * for others. Past it requests are answered `overloaded`. New requests get half the allowance of
- * writes that another peer coordinates.
+ * Units of work that may wait for this replica's storage: one per request and one per 16 KiB. A
+ * peer, including this one, may queue more only while it holds fewer units than are still free, so
+ * one peer's flood leaves space for others. Past it requests are answered `overloaded`. For a new
+ * request the limit is half as high, so that the requests under way can finish.
  */
 export const replicaWorkMax = 8192
 /**
@@ -183,8 +189,8 @@ export const streamLogBytesMax: number = 512 * 1024 * 1024
 /** Bytes from which an object of a continuous backup is merged no further. */
 export const streamObjectBytes: number = 4 * 1024 * 1024
 /**
- * How long an action or a number waits for the continuous backup; then its bucket counts as
- * unreachable.
+ * How long a call, such as an action or `agree`, waits for its writes to reach the continuous
+ * backup. The backup's bucket then counts as unreachable, and the call goes on.
  */
 export const streamWaitMs = 5000
 /** Partitions handed off to one peer at the same time; the others wait. */
@@ -319,13 +325,14 @@ export const tombstoneSiblingsMax = 32
 /** Expired keys that are deleted at the same time; the others wait. */
 export const expiryBatchMax = 16
 /**
- * Longest time after the start of a run in which the next run can reuse its minting id; after that
- * it mints its dots under a new id.
+ * A peer's writes appear in vector clocks under its *minting id*. After a clean stop, the next run
+ * reuses that id, which keeps the clocks short, but only if it starts within this time of the start
+ * of the last run. Otherwise it takes a new id.
  */
 export const mintingIdMsMax: number = 10 * 60_000
 /**
- * Visitors and readers in all the rooms that a peer hosts. No peer gets more than is still free,
- * and is then refused with `ERR_OVERLOADED`.
+ * Visitors and readers in all the rooms that a peer hosts. A peer that already has as many places
+ * there as are still free is refused a further one, with `ERR_OVERLOADED`.
  */
 export const roomParticipantsMax = 65_536
 /** Circuits of one peer at one `dynamesh relay`. A further one is closed, and dialled again later. */

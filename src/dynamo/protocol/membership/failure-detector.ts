@@ -1,7 +1,7 @@
 /**
  * Local failure detection (the paper, section 4.8.3). A peer becomes suspect when its connection
- * closes, or when it misses a reply and then a ping. Any message from it clears the suspicion.
- * Connected and distant suspects are probed.
+ * closes, or when it misses a reply and then a ping. Any message from it clears the suspicion. A
+ * suspect is *probed* by further pings, as long as it is connected or is distant (see below).
  *
  * A missed reply may be this peer's own fault: a frozen tab, a suspended laptop, a short network
  * outage. So, as in Lifeguard (Dadgar et al. 2018), the ping gets more time when other peers are

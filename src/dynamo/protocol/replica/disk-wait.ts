@@ -111,7 +111,7 @@ export class DiskWait {
   #addToRound(nowMs: number, write: OpenWrite): void {
     const round = this.#round
     const gapSinceMs = Math.max(this.#endedAtMs, write.sinceMs)
-    // A write that began after the round did starts the next round.
+    // This write was not open yet when the round began, so its end starts the next round.
     if (write.sinceMs > round.sinceMs) {
       round.sinceMs = gapSinceMs
       round.bytes = round.longestGapMs = 0
@@ -147,9 +147,13 @@ export class DiskWait {
   }
 
   /**
-   * A lower bound for `drainMs`. It makes two assumptions in the disk's favour. The time of the
-   * quickest write is a fixed cost, which a larger commit pays only once. And the commit under way
-   * may be nearly done, so the time that the disk has been silent counts as work done.
+   * A lower bound for `drainMs`, which can be far too high: a disk that has taken three seconds for
+   * one write may commit the next hundred together in the same time. So load shedding goes by this
+   * bound, unless a timeout has been exceeded lately.
+   *
+   * The bound makes two assumptions in the disk's favour. The time of the quickest write is a fixed
+   * cost, which a larger commit pays only once. And the commit under way may be nearly done, so the
+   * time that the disk has been silent counts as work done.
    */
   leastDrainMs(nowMs: number): number {
     const quickestMs = this.#quickestMs.value
@@ -162,7 +166,8 @@ export class DiskWait {
     // "Just after" is a tenth of the longest pause between two ends in this round (`longestGapMs`).
     const isRoundOpen = nowMs - oldestMs <= this.#round.sinceMs
     if (isRoundOpen && silentMs < this.#round.longestGapMs / 10) return silentMs
-    // Only the share of a write's time that is no fixed cost grows with the backlog.
+    // The fixed cost does not grow with the backlog. If the quickest write took 20 ms and the
+    // latest 100 ms, a fifth of the time is fixed cost, so only four fifths of `openMs` count.
     const variableShare = 1 - quickestMs / Math.max(this.#latestMs, 1)
     return Math.max(variableShare * this.openMs - silentMs, silentMs)
   }

@@ -80,8 +80,8 @@ export interface ListedPerson {
    */
   readonly name?: string | undefined
   /**
-   * The ids that she had before she replaced her keys because a device was lost. Her old edits are
-   * shown under her name by them. No link is sealed for them.
+   * The ids that she had before she replaced her keys because a device was lost. Edits that were
+   * made under those ids are still shown with her name. No link is sealed for those ids.
    */
   readonly formerIds?: readonly string[] | undefined
 }
@@ -189,9 +189,11 @@ export const isRoster = (value: unknown): value is Roster =>
  * Returns the id by which rosters name a link. It does not give the link's secret away, and a link
  * and its read-only form have the same id.
  *
- * An invite names the links that it replaces by another hash, on purpose. Cy can still read the
- * roster after her removal, and so learns the id of the new link. If an invite's `replaces` used
- * that id, she could make a link of her own that claims to replace the new one.
+ * A link has a field `replaces` of its own, by which it proves that it succeeds earlier links. That
+ * field uses another hash than this id, on purpose. Cy can still read the roster after her removal,
+ * and so learns the id of the new link. If that id served as the proof, she could make a link of
+ * her own that claims to replace the new one. To compute the other hash, she would need the new
+ * link itself.
  */
 export function linkIdOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh roster link 1'))

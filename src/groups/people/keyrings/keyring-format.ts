@@ -14,9 +14,10 @@
  * | 3      | has an entry with `abandoned` links, whose edits must not be brought along |
  * | 1      | is any other                                                             |
  *
- * An entry's roster is stored as `rosterTwo` if that roster has format 2. Release 0.10.0 reads
- * these numbers and names, so they must not change. They keep release 0.9.0 from acting on what it
- * does not understand.
+ * The first row that applies decides. Release 0.9.0 would misread a keyring of format 2 or 3, and
+ * the number makes it fail instead. For the same reason, a roster of format 2 is stored under the
+ * name `rosterTwo`, where that release does not look. Release 0.10.0 reads these numbers and this
+ * name, so they must not change.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import { checkedInvite } from '../../../store/engine/invite/invite.ts'
@@ -102,8 +103,13 @@ const hasKeyringFields: Check<StoredKeyring> = objectOf<StoredKeyring>({
 })
 
 /**
- * Validates a document from a relay. Only a keyring of format 2 may speak of lockouts, because
- * whoever has stolen a device can write into the person's earlier keyrings.
+ * Validates a document from a relay. Only a keyring of format 2 may have the fields that a lockout
+ * sets: `replaces` in an address, and `lockout` or `retired` in an entry.
+ *
+ * Say that Eve has stolen Ada's phone. She can still write Ada's old keyring, and could use those
+ * fields to plant a key of her own as Ada's new one. Marking the old keyring as format 2 does not
+ * help her: `keyring-sync.ts` accepts that format only at an address which the reading device knows
+ * to come from a lockout.
  */
 export function isStoredKeyring(value: unknown): value is StoredKeyring {
   if (!hasKeyringFields(value)) return false

@@ -43,9 +43,9 @@ export async function firstReadable(run: Dependencies): Promise<void> {
 }
 
 /**
- * For a new and empty peer that has the status `up` from its start, and is never `joining`:
+ * For a new and empty peer that is a full replica, or meets its members at relays. Such a peer has
+ * the status `up` from its start, and is never `joining`, so its first read would be empty. This
  * resolves when the members that are online have given it their copies, or after its `timeoutMs`.
- * Its first read would otherwise be empty.
  */
 export async function firstCaughtUp(run: Dependencies): Promise<void> {
   const { options, clock, driver, connectivity } = run

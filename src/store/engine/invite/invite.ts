@@ -4,7 +4,8 @@
  *
  * - `replaces=HASH-HASH-CHECKSUM` names the earlier links that this one replaces.
  * - `first=CLUSTER-CHECKSUM` is the cluster of the group's first link. `encrypted` values are bound
- *   to that name, so a later link needs it to decrypt them. No storage is opened by that name.
+ *   to that name, so a later link needs it to decrypt them. That name never chooses the storage to
+ *   open, which would allow the attack below.
  * - `roster=OWNER-CHECKSUM` names the owner of a group with people (`groups/people`).
  *
  * The link does not name its cluster, whose name is derived from the secret instead. Otherwise Eve
@@ -81,8 +82,9 @@ export function inviteOf(secret: string, options: InviteOptions): Invite {
  */
 export function readInvite(link: string | URL): Invite | undefined {
   const fragment = fragmentOf(link)
-  // A pasted link may be wrapped in a route, or repeated. The first reading whose checksum fits
-  // wins.
+  // A pasted link may have a hash router's route before its fields, or may be repeated. So the
+  // fragment is parsed in three ways: as it is, without the route, and without repeats too. The
+  // first result with a valid checksum is used.
   const plain = fieldsOf(fragment)
   const routeless = fieldsOf(apartFromRoute(fragment))
   const fields = [plain, routeless, withoutRepeats(routeless)].find(hasValidChecksum)
@@ -180,8 +182,9 @@ function isNamed(invite: unknown): invite is NamedInvite {
 }
 
 /**
- * A mail program may show a link twice, as `LINK<LINK>`, which doubles its relays. A text with two
- * different links stays as it is, and is refused, because nothing says which one is meant.
+ * Drops all fields after the first `check`. A mail program may show a link twice, as `LINK<LINK>`,
+ * which would double its relays. A text with two different links stays as it is, and is refused,
+ * because nothing says which one is meant.
  */
 function withoutRepeats(fields: URLSearchParams): URLSearchParams {
   if (new Set(fields.getAll('secret')).size > 1) return fields

@@ -49,6 +49,7 @@ const warnings = {
  */
 export async function refuseClientsIfExpired(peer: Peer, leaseMs: number): Promise<void> {
   const { storage, clock, driver, ringPeer } = runOf(peer)
+  // The 0 adds nothing to the age for the time that the last run went on after it had saved it.
   const age = new ReplicaAge(clock, await firstIntact(storage, [replicaAgeKey]), 0)
   const cause = age.isClockBehind ? 'clock' : 'age'
   if (age.ms() >= leaseMs) driver.step(() => ringPeer.islands.enter({ state: 'expired', cause }))

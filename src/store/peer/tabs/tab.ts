@@ -155,7 +155,8 @@ export class Tab implements Relinking {
   /**
    * The startup cache is the peer's last state, from which a tab answers while it is early
    * (`last-run.ts`). It is valid only under this name, a hash of the library's version and the
-   * options. A group's options are left out, because its rows are the same under each link.
+   * options. For a group, the hash leaves the options out: they change with each new link, while
+   * the group's rows stay the same.
    */
   readonly #startupCacheName: string
   readonly #endPlatform: () => void
@@ -441,7 +442,9 @@ export class Tab implements Relinking {
       calls.drain(reason),
       () => calls.progressMs
     )
-    // The open calls need a leader of the new link, which this tab may have to become.
+    // No leader runs the new link yet, and this tab may have to become that leader in order to
+    // finish its open calls. A tab that is stopping no longer asks for the leader's lock, so the
+    // election is stopped only after those calls.
     if (this.#isBetweenLinks) await drained
     await this.#election.stop(drained.then(() => this.calls.close(reason)))
     this.#endPlatform()
@@ -472,7 +475,7 @@ export class Tab implements Relinking {
     // Between two leaders the tab keeps a snapshot, because the live state of the last leader would
     // soon say 'stopped'.
     this.#stateSource = route ?? (before && { stateCopy: { ...before } })
-    // If the network was cut under the last leader and this tab takes over, it stays cut.
+    // If the last leader was told to cut its network, and this tab takes over, it cuts its own too.
     if (route !== undefined && before?.status.networkCut === true)
       this.direct?.call('cutNetwork', {}, true)
     this.#leaderSubscription?.abort()
@@ -569,8 +572,9 @@ export class Tab implements Relinking {
     const run = this.isEarly
       ? await this.headStart.during(readLastRun(this.platform.rows, this.#startupCacheName))
       : undefined
-    // Without a cache this may be a first visit, whose rows `#showFirstVisit` has yet to bring. So
-    // `headStart` is not ended here.
+    // Without a cache there is usually nothing to draw, and `#useEarlyReads` lets the engine start
+    // at once. But this may be a first visit, whose rows `#showFirstVisit` has yet to fetch from
+    // the mailbox. So `headStart` goes on holding the engine back.
     if (run === undefined && this.#loadFirstVisit !== undefined) return undefined
     return this.#useEarlyReads(run && new EarlyReads(this.platform, run))
   }

@@ -24,7 +24,7 @@ export interface Flight {
   readonly entry: OutboxEntry
   /** The coordinator, which is the same for all flights under way. */
   readonly via: PeerId
-  /** The sequence number of its put, under the name that it has on the wire. */
+  /** The number that identifies this flight to the coordinator. The wire calls it `turn`. */
   readonly turn: string
   /** The flights that must be acknowledged first. Empty for an entry of the lowest waiting rank. */
   after: readonly Flight[]

@@ -74,7 +74,7 @@ export class RetriedWrites {
 
   // A caller retries a write under its request id.
 
-  /** The entry that has this write, or an edit that was made to it. */
+  /** Finds the entry that stands for the write `request`: that write, or a later edit of it. */
   #entryFor(key: Uint8Array, request: RequestId): OutboxEntry | undefined {
     return this.#steps.entries
       .ofKey(key)
@@ -128,6 +128,8 @@ export class RetriedWrites {
     this.#steps.invariants.mustHold()
     if (entry.receipt !== undefined)
       return Promise.resolve(this.#steps.storedHere({ entry, request, options }))
+    // The write is not acknowledged yet, so the retry waits for the same entry, which is sent ahead
+    // of the backlog (`true`). The retry has made no fresh read of the key (`false`).
     const outcome = this.#steps.callers.wait(entry, request, options, false)
     this.#failed.waitAgainIfRefused(entry)
     this.#steps.rows.update(entry)
@@ -149,9 +151,9 @@ export class RetriedWrites {
       .find(each => each.request === request && each.receipt !== undefined)
     if (entry === undefined || !entry.isIn(record)) return
     this.#steps.entries.setReadBack(entry, record)
-    // The entry's stored row has no field for the record. So the entry takes over the request ids
-    // of the writes that the first attempt superseded. The ids hide those writes after a reload or
-    // a resend.
+    // The record is only in memory, because the entry's stored row has no field for it. After a
+    // reload, or when the write is sent again, the entry must still supersede what its first
+    // attempt superseded. So the ids of those writes are copied into its `seen`, which is stored.
     const own = record.siblings.find(sibling => sibling.request === request)
     if (own !== undefined)
       entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }

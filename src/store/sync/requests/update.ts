@@ -97,9 +97,10 @@ export interface UpdateRound {
    * If set, the round is an *offer*, whose answer is ignored: the owners have not answered yet, and
    * the calling tab keeps the round in case its page ends (`tabs/carried-updates.ts`).
    *
-   * If several updates wait in that tab, each must see the result of the one before as a sibling.
-   * `standIn` is the template of that sibling. Such a result is not written by itself, so the
-   * sibling has no request id.
+   * Say that Ada increments a counter three times, and closes her page before the owners answer.
+   * Her tab then runs the three functions in a row, and each must get the result of the one before
+   * as the key's only sibling. `standIn` is the template for that sibling, into which the tab puts
+   * each result. Its request id is empty, because an intermediate result is no write of its own.
    */
   readonly standIn?: SiblingInfo | undefined
 }
@@ -254,7 +255,7 @@ export class Updates {
 
   /**
    * Stores a draft of an edit that the calling tab has on its screen already, while the edit waits
-   * for its lock and for the owners.
+   * for its lock and for the owners. `isBehind` is true if another call holds the key's lock.
    */
   draftShown(
     key: Uint8Array,
@@ -525,7 +526,9 @@ export class Updates {
     }
     // An `expiresAtMs` of 0 means no expiry.
     const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
-    // `isEdit` says that the value was computed from a fresh read, which a hurried edit lacks.
+    // `isEdit` says that the value was computed from a fresh read. Until such a write is
+    // acknowledged, the next update of the key trusts the local view, and does not ask the owners
+    // again. A hurried edit has not waited for its read, so it gives no reason for that trust.
     const isEdit = !this.#basis.isHurried(key, request)
     const origin = {
       isEdit,
@@ -549,9 +552,10 @@ export class Updates {
 }
 
 /**
- * Returns the values that an edit is applied to, if the servers validate writes. Only then may the
- * write need a *rebase*, which after a rejection applies the user's change alone to the owners'
- * value.
+ * Returns the *base* of an edit, which is the values that the edit was applied to. If the servers
+ * reject the write, the device may *rebase* it: the difference between the base and the new value
+ * is the user's change, and that change is applied to the owners' present value. Only servers that
+ * validate writes cause a rebase, so without those this returns `undefined`.
  */
 export function baseOf({ tickets }: Run, siblings: Provenance['base']): Provenance['base'] {
   if (tickets?.isChecked !== true) return undefined

@@ -47,7 +47,10 @@ export interface WriteDependencies {
 
 /** How a write came about, if not by a plain put. */
 export interface PutOrigin extends WriteOrigin, Provenance {
-  /** It counts once even if a retry has another value. */
+  /**
+   * True for an update with a request id. A retry may compute another value, and must still count
+   * as the same write.
+   */
   readonly isUpdate?: boolean
   /** The id for a request that has none and is no retry. */
   readonly firstId?: RequestId
@@ -77,8 +80,9 @@ function deletesOverdue(
 }
 
 /**
- * True if the reading has the delete with this request id. The view may have its record from a
- * feed, which leaves out the superseded writes, so the confirmed record is searched too.
+ * True if the reading has the delete with this request id, either as a sibling or in a sibling's
+ * list of the writes that it has superseded. The local view's `record` may come from a feed, which
+ * leaves out those lists, so the `confirmed` record is searched too.
  */
 function hasDelete({ record, confirmed }: Reading, requestId: RequestId): boolean {
   const request = storedRequest(requestId, undefined)
@@ -332,9 +336,13 @@ export class Writes {
       const { status, n, request } = outcome
       if (status !== 'ok' && !(mayAcceptBelowQuorum && lacksAbsentPeers(outcome)))
         return this.#failed(key, outcome, options)
-      // The outbox remembers an acknowledged write for a while, so that the local view shows it
-      // even if a stale replica answers, and so that its caller can retry it under its request id.
-      // A server with the only replica needs that only for a watched key (`isLeftToReplica`).
+      // Even a direct write is put into the outbox for a while after its acknowledgement, for two
+      // reasons. The caller can then retry it under its request id. And the local view shows it
+      // even if a stale replica answers a read. A server that has the only replica never gets a
+      // stale answer, so the second reason applies there only to a watched key, whose watch may lag
+      // behind (`isLeftToReplica`).
+      //
+      // The argument `false` says that the outbox has not sent this entry before.
       const belongsInOutbox = entry.hasCallersRequestId || !this.#view.isLeftToReplica(key)
       if (belongsInOutbox && this.#run.platform.inspection?.hides(request) !== true)
         this.#outbox.acknowledgements.apply(entry, outcome, false)
@@ -423,9 +431,11 @@ export class Writes {
 }
 
 /**
- * True if a caller has retried a write under its `requestId`, and the owners knew the write
- * already. They have written nothing, so their answer has no time, and the values that the retry
- * has read are not superseded.
+ * True if a caller has retried a write under its `requestId`, and the owners had stored the first
+ * attempt already. They then write nothing, and their answer has a `wallTime` of 0.
+ *
+ * Such a retry supersedes nothing new. If it has read Ben's value, which was written after the
+ * first attempt, that value stays. So the context that its caller gets back must not cover it.
  */
 export function isRepetition(
   { requestId }: CheckedRequestOptions,

@@ -123,8 +123,8 @@ export class GatewayTrial {
     this.#when(
       () => this.#gateways.reachable.includes(rival),
       () => {
-        // The two pings race. The client moves only if the gateway has not answered within twice
-        // the rival's round trip, plus the noise.
+        // The two pings race. When the rival has answered, the gateway gets as long again, plus the
+        // noise. The client moves only if the gateway has not answered by then.
         this.#ping(gateway, () => this.#end())
         this.#ping(rival, rivalMs => this.#after(rivalMs + noiseMs, move))
       }
