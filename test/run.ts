@@ -76,8 +76,8 @@ const simulation = counted(
   ...garbageFlags,
   'test/simulated/simulation/run.ts'
 )
-const plantedTenth = (by: 'seed' | 'test'): Step =>
-  tool(`planted-by-${by}`, 'node', 'test/simulated/planted-bugs/run.ts', '--tenth', '--by', by)
+const plantedShare = (by: 'seed' | 'test'): Step =>
+  tool(`planted-by-${by}`, 'node', 'test/simulated/planted-bugs/run.ts', '--share', '--by', by)
 /** The steps that can be asked for by name, beside the projects. */
 const namedSteps = [...tools, build, chromium, fuzz, simulation]
 
@@ -157,11 +157,11 @@ async function runRest(): Promise<void> {
   const inBrowser = files.filter(file => projectOf(file) === 'browser')
   const inNodejs = files.filter(file => projectOf(file) !== 'browser')
   await prepare(files)
-  const gaps = run([...slowTools, simulation, plantedTenth('seed')], { isLowPriority: true })
+  const gaps = run([...slowTools, simulation, plantedShare('seed')], { isLowPriority: true })
   await run([queue('slow-tests', inNodejs, withLongTests)])
   await Promise.all([
     run([queue('browser', inBrowser, withLongTests), fuzz]),
-    run([plantedTenth('test')]),
+    run([plantedShare('test')]),
     gaps
   ])
 }

@@ -18,7 +18,7 @@ export const projects: readonly string[] = [
   'unit'
 ]
 
-/** Each long test runs once in this many commits. */
+/** Each long test, and each planted bug, runs once in this many commits. */
 export const longShares = 30
 
 export const projectOf = (file: string): string => file.split('/')[1] ?? ''

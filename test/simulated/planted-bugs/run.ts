@@ -8,7 +8,7 @@
  *   --at 26,28     these seeds
  *   --workers 1    processes at a time (default: one for each core)
  *   --devices      searches with the runs on devices, also for a bug that has a test
- *   --tenth        every tenth bug, with 200 seeds at most; each commit takes the next tenth
+ *   --share        one of 30 shares of the bugs, with 200 seeds at most; each commit takes the next
  *   --by seed      only the bugs that a seed finds, or with `test` the others
  *   --keep         writes down which seed or test found which bug
  *
@@ -21,6 +21,7 @@ import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { commitCount } from '../../setup/commit-count.ts'
+import { longShares } from '../../setup/runner/plan.ts'
 import {
   firstSeedWithBox,
   firstSeedWithDerived,
@@ -45,7 +46,7 @@ const { values } = parseArgs({
     at: { type: 'string' },
     devices: { type: 'boolean', default: false },
     excuses: { type: 'boolean', default: false },
-    tenth: { type: 'boolean', default: false },
+    share: { type: 'boolean', default: false },
     keep: { type: 'boolean', default: false },
     workers: { type: 'string', default: `${availableParallelism()}` }
   }
@@ -53,17 +54,17 @@ const { values } = parseArgs({
 const seeds = Number(values.seeds)
 const range =
   values.at?.split(',').map(Number) ??
-  Array.from({ length: values.tenth ? 200 : seeds }, (_, index) => index + 1)
+  Array.from({ length: values.share ? 200 : seeds }, (_, index) => index + 1)
 const workers = Number(values.workers)
 const known: Record<string, number> = { ...findingSeeds }
 const knownTitles: Record<string, string> = { ...findingTests }
-const turn = values.tenth ? commitCount() % 10 : undefined
+const turn = values.share ? commitCount() % longShares : undefined
 const named = plantedBugs.filter(
   ({ name, beside, foundBy }, index) =>
     (values.by === undefined || values.by === (foundBy === undefined ? 'seed' : 'test')) &&
     (values.only?.includes(name) ?? true) &&
     (!values.excuses || beside !== undefined) &&
-    (turn === undefined || index % 10 === turn)
+    (turn === undefined || index % longShares === turn)
 )
 const bugs = values.devices
   ? named.map(({ foundBy: _test, ...bug }): PlantedBug => ({ ...bug, devices: true }))
