@@ -1,11 +1,16 @@
 /**
- * The two *traces* that a move leaves at its source, by which a concurrent edit can follow the
+ * Ada moves an entry to another list, while Ben edits it offline at its old place. This file
+ * defines the two *traces* that her move leaves at the old place, by which his edit can follow the
  * entry (`store/peer/collections/README.md`). Both last `moveFollowedMs`.
  *
- * - The tombstone is marked as that of a move. It has no payload, so the mark is an expiry that no
- *   write can name. A peer of 0.10.0 sees the delete of an expired value.
- * - The *forwarding address* says where the entry went. It has the entry's id, in a list that is
- *   named after the entry's list, so a grant for the entry covers it too.
+ * - The tombstone is marked as that of a move. A tombstone has no payload, so the mark is an
+ *   `expiresAtMs` of 1, 2 or 3, which no ordinary write can have. A peer of 0.10.0 takes it for the
+ *   delete of an expired value.
+ * - The *forwarding address* is a second key, whose value says where the entry went. That key has
+ *   the entry's id, in a list that is named after the entry's list, so a grant for the entry covers
+ *   it too.
+ *
+ * An entry is either of a *data type* (a CRDT), or the value of a *codec*, which is opaque bytes.
  */
 import { toMapKey } from './bytes/bytes.ts'
 import { encodeUtf8 } from './bytes/codec.ts'
@@ -18,7 +23,10 @@ import type { Sibling } from './versions/record.ts'
 export const moveTombstone = {
   /** The entry is of a data type, and edits follow it. */
   followed: 1,
-  /** The entry has gone to other users or into another shape, so a server refuses late edits. */
+  /**
+   * A server refuses the edits that have missed the move. The entry has gone to other users, for
+   * example, or to a collection whose type lacks some of its fields.
+   */
   closed: 2,
   /** The entry is the value of a codec, and edits follow it. */
   ofCodec: 3
@@ -42,6 +50,7 @@ export function isMoveTombstone({
  */
 export function moveMissedBy(edit: Sibling, siblings: readonly Sibling[]): Sibling | undefined {
   if (edit.value === undefined) return undefined
+  // `superseded` may also have a marker of a creation time (`isBeginning`), which is no write.
   const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
     superseded.some(
       moved =>
@@ -51,8 +60,9 @@ export function moveMissedBy(edit: Sibling, siblings: readonly Sibling[]): Sibli
 }
 
 /**
- * Like {@link moveMissedBy}, but only for the move of a codec's value. Whatever was stored under the
- * key before that move was a sibling of the entry, so it has missed the move too.
+ * Like {@link moveMissedBy}, but only for the move of a codec's value. Here `edit` has also missed
+ * the move if one replica has stored first `edit` and then the tombstone, as their dots show.
+ * `edit` was then a sibling of the moved value, and the move has left it behind.
  */
 export function codecMoveMissedBy(
   edit: Sibling,

@@ -16,7 +16,11 @@ import { withWriters } from './writers.ts'
 
 export type Loser = Omit<Conflict, 'shown'>
 
-/** A loser claims to have replaced this. Without a past, an empty one would count as never set. */
+/**
+ * A made-up earlier value, which each loser's stamp claims to have replaced. A value that equals
+ * its field's default and has replaced nothing counts as never set, and is no conflict. So without
+ * this claim, a losing empty text would not be restored.
+ */
 const firstValue: Dotted = ['', 0, 1, '0']
 
 /** The store with these losers. It leaves out those whose path leads to no register. */

@@ -36,8 +36,8 @@ interface Validated {
 const trialsMax = 64
 
 /**
- * Returns one of the issues `after` a write that the value before it lacked, if any. Of two bad
- * quantities in a map, a user may fix one and leave the other as it is.
+ * Returns an issue that the write has added, if there is one. `value` is the entry before the
+ * write. Of two bad quantities in a map, a user may fix one and leave the other as it is.
  */
 export function newIssueOf(rules: Rules, value: unknown, after: Validated): Issue | undefined {
   if (value === undefined) return after.issues[0]
@@ -56,8 +56,9 @@ function addedIssue(rules: Rules, before: Validated, after: Validated): Issue | 
 }
 
 /**
- * The paths of the bad parts that were there before. An element of an array is known by its value,
- * since an insert shifts its index. Each old part excuses one part, so a bad one cannot be copied.
+ * The paths of the invalid parts that the write has left as they were. An element of an array is
+ * recognised by its value, since an insert shifts its index. Each old part is matched only once, so
+ * a write that duplicates an invalid element still adds an issue.
  */
 function untouchedPaths(before: Validated, after: Validated): ReadonlySet<string> {
   const onePerPath = ({ issues }: Validated): Iterable<Issue> =>

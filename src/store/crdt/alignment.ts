@@ -7,9 +7,12 @@
  * 2,997 under an actor of its own, an *upgrader*. That is right only if the original has exactly
  * the old counts that the current value has.
  *
- * In a map, the merge of the originals may have other counts, because it knows nothing of edits
- * after the upgrade. Such an edit can save a key that the old app has removed, and a removal can
- * take away one of two concurrent edits. So in maps the original is aligned with the current value.
+ * Each sibling has an original, and a merge combines them. In a map, that merged original may have
+ * other counts than the current value, because it knows nothing of edits after the upgrade. Say
+ * that Ben's old app removes the key "flour", while Ada edits it in the upgraded entry. Her edit
+ * wins, so the current value still has the 3 kg, but the merged original has lost them. The reverse
+ * happens too: a removal after the upgrade can take away one of two concurrent edits. So in maps
+ * the original is *aligned*: it is given the old counts that the current value has.
  *
  * A counter has one *count* for each *actor*, which is a writer's id. `isEntry` tells a map's key.
  */
@@ -82,11 +85,15 @@ export function aligned(
       if (mustAlign && name === REGISTER_NODE) return alignRegister(child, originalChild)
       if (!isEntry(name)) return alignNode(child, originalChild, siblingChildren, mustAlign)
       if (child === emptyNode) return originalChild
-      // Only a key that an upgrade has written or removed is aligned. Any other key may be one that
-      // the upgrade has renamed, so that the value lacks what the original must keep.
+      // A key is aligned only if an upgrade has written in it, if it was removed in the current
+      // version, or if it lies inside such a key. Any other key is left as the original has it. The
+      // upgrade may have renamed that key, and then the current value lacks its counts, although
+      // the original still needs them.
       const isUpgraded = [...actorsIn(child)].some(actor => upgraders.has(actor))
       const isEditedByUser = ({ values }: DotNode): boolean =>
         values.some(([actor]) => !upgraders.has(actor))
+      // If the merged original has lost a key in which an upgrade has written, the key is taken
+      // from a sibling's original in which a user has edited it.
       const entry =
         originalChild === emptyNode && isUpgraded
           ? (siblingChildren.find(isEditedByUser) ?? originalChild)
@@ -103,6 +110,7 @@ export function aligned(
   }
 
   const roots = originals.map(({ root }) => root)
+  // `mustAlign` begins as false, because nothing outside a map's key is aligned.
   return { ...merged, root: alignNode(store.root, merged.root, roots, false) }
 }
 

@@ -18,6 +18,7 @@ import { isSameJson, REGISTER_NODE } from './dot-store.ts'
  * @example const { lastChange } = await peer.collection('costs', { of: authored(record({ title: text() })) }).get('pizza')
  */
 export function authored<Value>(type: DataType<Value>): DataType<Value> {
+  // Only a record's type has `fallbackOf`.
   if (!('fallbackOf' in Object(type)))
     throw new StoreError(
       'ERR_OPTIONS',

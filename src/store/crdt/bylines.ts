@@ -56,7 +56,10 @@ const afterTag = cached(peerId =>
     : `:${peerId}`
 )
 
-/** The tag of a peer's edits. The values that an entry is created with have another one. */
+/**
+ * The tag of a peer's edits. The first values of a new entry have a tag that is made for that
+ * creation instead (`stampFirst` in `stamps.ts`).
+ */
 export const tagOfPeer: (peerId: string) => string = cached(peerId => {
   const word = crc32(utf8(peerId))
   return toBase64Url(Uint8Array.of(word >> 16, word >> 8, word))

@@ -31,13 +31,14 @@ export function ancestorsOf(store: DotStore): readonly string[] {
 
 /** True if all these stores are replicas of the first. */
 export function areOneEntry([first, ...others]: readonly DotStore[]): boolean {
-  // Only one of two replicas may have editors, if an upgrade has added the first counter.
+  // Both directions are tried, because it can happen that one replica has editors and the other has
+  // none, as when an upgrade has added the entry's first counter.
   const isReplica = (each: DotStore): boolean =>
     first !== undefined && (shareHistory(first, each) || shareHistory(each, first))
   return others.every(isReplica)
 }
 
-/** True if `other` has a write that `one` goes back to. */
+/** True if some write in the history of `one` is also in the history of `other`. */
 export function shareHistory(one: DotStore, other: DotStore): boolean {
   const editors = editorsOf(one)
   if (editors.length > 0) return editors.some(actor => (other.seen.get(actor) ?? 0) > 0)

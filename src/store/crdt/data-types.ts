@@ -129,7 +129,9 @@ function valuesAfter(
   // the default, which gets the time 0 so that it loses.
   const timeMs = isChanged || edit.kind !== 'update' ? timeAfter(shown, edit.wallMs) : 0
   if (edit.stamp !== undefined && timeMs > 0) {
-    // A put that only restates the shown value has not decided its conflicts.
+    // The *stamp* of a new value names the values that it replaces (`stamps.ts`). A changed value
+    // replaces all of them. A put that writes the shown value again has not chosen between the
+    // concurrent values, so the others stay as conflicts.
     const losers = isChanged
       ? []
       : liveValues(values).filter(each => each[JSON_TEXT] !== shown?.[JSON_TEXT])
@@ -143,7 +145,8 @@ function valuesAfter(
     edit.registerActor === undefined
       ? edit
       : { actor: edit.registerActor, counter: Number(isUpgrade) }
-  // An upgrade decides no conflict either, and a later edit must name the stamps that it replaces.
+  // An upgrade keeps the stamped values beside its own. It must not end their conflicts, and a
+  // later edit needs their stamps to say that it has replaced them.
   return [...(isUpgrade ? values.filter(isStamped) : []), [actor, counter, timeMs, json]]
 }
 
@@ -208,7 +211,9 @@ function annotationOfTaken(node: DotNode, value: number, { kind, upgraders }: Ed
   const { values } = childOf(node, COUNTER_NODE)
   const annotation = childOf(node, TAKEN_NODE)
   const [base, ...furtherUpgrades] = values.filter(([actor]) => upgraders.has(actor))
-  // A counter that was converted in place has old counts beside that of the upgrade.
+  // An upgrade may fill a new counter, or convert an existing one *in place* by adding a count to
+  // the old ones. Only a new counter gets the annotation, at its first edit. So several counts
+  // without an annotation mean that the counter was converted in place.
   const isConvertedInPlace = values.length > 1 && annotation === emptyNode
   const hasOneUpgrade = base !== undefined && furtherUpgrades.length === 0
   if (kind === 'upgrade' || !hasOneUpgrade || isConvertedInPlace) return annotation

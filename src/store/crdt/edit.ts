@@ -58,9 +58,13 @@ export function edited<Value>(
   }
   const written = withEndings(type.write(before.root, value, edit), writer.endings ?? [], edit)
   const root = withRemovalsRecorded(before, written, upgraders)
-  // The trace measures how much of the actor's work lies under map keys (`traceOf`). Here it
-  // includes the keys that this edit has removed. The next edit then finds a smaller trace, and
-  // begins a new actor.
+  // An *actor*, the writer's id in a dot, must not be used again once a map's key with its work has
+  // been removed. A concurrent edit may bring that key back with the actor's old count, which a
+  // later count of the same actor would replace.
+  // The actor notices such a removal by its *trace*, a number that measures its work under map
+  // keys. It goes on only if its next edit finds the trace that is recorded here. This trace covers
+  // the tree both before and after the edit. So if this very edit has removed such a key, the next
+  // edit finds a smaller trace too, and begins a new actor.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)

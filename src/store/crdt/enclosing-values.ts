@@ -20,7 +20,7 @@ import { below, collectionOf, type NodeAddress } from './moves.ts'
 export interface EnclosingValue {
   /** Its id, or its key in a map. */
   readonly key: string
-  /** One for each field of a record, and one in all for any other value. */
+  /** A record has one digest for each field. Any other value has a single digest. */
   readonly digests: readonly string[]
 }
 
@@ -30,8 +30,8 @@ export interface Cursor {
   /** `undefined` in a field that only another version of the app's schema has. */
   readonly type: DataType<unknown> | undefined
   /**
-   * The values from the outermost one that is created or removed as a whole, down to this node.
-   * They are computed at the first call.
+   * The values that contain this node, the outermost first. The list begins at the entry or the
+   * map's key that is created or removed as a whole. It is computed at the first call.
    */
   enclosing(): readonly EnclosingValue[]
 }

@@ -44,9 +44,14 @@ export interface NodeAddress {
   /** The last edits of that key. An entry's id has none. */
   readonly keyEdits: readonly Dotted[]
   /**
-   * An *actor* is a writer's id in a counter. Counts that move within one home keep their actors. A
-   * new entry has no actors of its own yet, so the same field of all entries is one home. A new key
-   * of a map is a home of its own, because its entry has actors already.
+   * Decides whether the counts of a moved counter are renamed. A counter has one count for each
+   * *actor*, which is a writer's id. If an actor also counts at the destination, its count there
+   * would overwrite its moved count. So counts that move to another home get new actors (`moved` in
+   * `carried-counts.ts`), and counts that move within one home keep theirs.
+   *
+   * Outside maps, the home is the path of fields, without the list and the id: the destination is a
+   * new entry, in which no actor has counted yet. Under a map's key, the home is the full `path`,
+   * because the entry around a new key has actors already.
    */
   readonly home: string
 }

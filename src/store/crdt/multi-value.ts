@@ -100,7 +100,9 @@ function write<Value>(
   const { value, conflicts = [] } = field
   const written = type.write(node, value, edit)
   if (edit.kind !== 'put' && isSameJson(field, read(type, node))) return written
-  // Conflicts that are given back as they were read stay, as in a put or the undo of a delete.
+  // A read lists the shown value first among the `conflicts`. If that still holds, the caller has
+  // written the field back as it was read, as in a put or the undo of a delete, and the conflicts
+  // stay. Otherwise the new value becomes the only candidate.
   const candidates = isSameJson(conflicts[0]?.value, value)
     ? conflicts
     : [{ value, writer: edit.peerId, wallTimeMs: edit.wallMs }]

@@ -9,8 +9,9 @@
  * makes it again. The new upgrade wins over the others, and later edits stay on top of it
  * (`upgrades.ts`).
  *
- * If the original of one sibling is unknown, then so is that of the merge, and the best of the
- * stored upgrades counts.
+ * A sibling's original may be unknown, as when it was too large to keep. Then the merge has no
+ * original either, and the upgrade cannot be made again. Of the stored upgrades, the one to the
+ * highest version counts, and among those the one that was made from the latest value.
  */
 import type { DataType } from '../api/data-types.ts'
 import { aligned } from './alignment.ts'
@@ -44,8 +45,9 @@ const originalLengthMax = 65_536
 export const noOriginal: DotStore = { version: 0, seen: new Map(), root: emptyNode }
 
 /**
- * The `original` with `value`, the result of the application's `upgrade`, written into it. It wins
- * over the upgrades of `rival`.
+ * Returns the upgraded store. It has `value`, the result of the application's `upgrade`, and keeps
+ * `original` in an annotation. When an upgrade is made again, `rival` is the store with the
+ * outdated upgrades, which the new one must win over.
  */
 export function upgradeOf<Value>(
   type: DataType<Value>,
@@ -80,19 +82,23 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
     new Set(originals.map(({ version }) => version)).size > 1
   )
     return withOriginal(store)
-  // An original is named by its bytes, so the writers of replaced values must not stay in it.
+  // Whether an upgrade is outdated is told by a hash of the original's bytes, so equal originals
+  // must have equal bytes. A merge keeps each side's list of writers, also with the writers of
+  // values that it has dropped. `withOneList` leaves one list, without those. `aligned` gives the
+  // original's maps the old counts that the upgraded value has (`alignment.ts`).
   const original = aligned(store, withOneList(mergeStores([noOriginal, ...originals])), originals)
   const annotated = withOriginal(store, original)
   return hasOutdatedUpgrade(annotated) ? annotated : withOneUpgrade(annotated, original)
 }
 
 /**
- * Merges these stores. If the winning upgrade is outdated, `upgrade` makes it again, so that it
- * wins over those in `rival`.
+ * Merges these stores. If the winning upgrade is outdated, `upgrade` makes it again from the merged
+ * original. Its argument `rival` is the store whose upgrades the new one must win over.
  *
  * That is safe only if `upgrade` is deterministic. A function that makes ids or reads the clock
- * would change what people have since relied on, or double it. So the function is first tried on an
- * original whose result is known.
+ * would change what people have since relied on, or double it. So the function is also run on an
+ * original whose result is known. If it gives another result, the stored upgrade stays, and the
+ * original is dropped.
  */
 export function mergeUpgraded(
   stores: readonly DotStore[],
@@ -121,8 +127,9 @@ export function mergeUpgraded(
 }
 
 /**
- * The store with the annotation on this original, or with none. An annotation has the version of
- * its store as counter, and that of the original as time.
+ * Returns the store with `original` as its annotation, or with no annotation if `original` is
+ * missing or too large. The annotation reuses the tuple of a value (actor, counter, time, JSON) for
+ * a hash of the original, the store's version, the original's version, and the original itself.
  */
 export function withOriginal(store: DotStore, original?: DotStore): DotStore {
   const text =

@@ -11,10 +11,15 @@ import { childOf, emptyNode, isEntry, JSON_TEXT, latest, REGISTER_NODE, TIME } f
 import { isFieldOrKey } from './moves.ts'
 
 /**
- * True if merging `own`, which was made of `base`, into `theirs` would bring back a key that they
- * have removed, or replace an object or array in a register that they have changed. Such a value has
- * parts that the edit has only copied from `base`. A text, a number or a flag has none, so the later
- * edit rightly wins. Counts and sets lose nothing.
+ * `base` is the stale copy, `own` is that copy after the edit, and `theirs` is the value as others
+ * have left it. Returns true if merging `own` into `theirs` would do one of two things:
+ *
+ * - Bring back a map's key that the others have removed.
+ * - Replace an object or array in a register that the others have changed. Such a value has parts
+ *   that the edit has only copied from `base`. A text, a number or a flag has no such parts, so
+ *   there the later edit rightly wins.
+ *
+ * Counters and sets lose nothing in a merge.
  */
 export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolean {
   const [baseValue, ownValue, theirValue] = [base, own, theirs].map(node =>

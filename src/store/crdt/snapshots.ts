@@ -40,13 +40,14 @@ export function snapshotsOf(entry: DotNode): readonly DotNode[] {
     snapshot = plus(minus(snapshot, nodeOf(removed)), nodeOf(added))
     return snapshot
   })
-  // The annotation matches if its snapshots together have exactly the entry's edits.
+  // The `values` of an entry's own node are the dots of its edits. The annotation matches if its
+  // snapshots together have exactly those edits.
   const edits = (nodes: readonly DotNode[]): string =>
     String(nodes.flatMap(({ values }) => values.map(String)).sort())
   return edits(snapshots) === edits([whole]) ? snapshots : [whole]
 }
 
-/** The merged entry with the annotation on these snapshots. */
+/** Returns the merged entry, with an annotation from which these snapshots can be decoded. */
 export function withSnapshots(merged: DotNode, snapshots: readonly DotNode[]): DotNode {
   const steps = snapshots.map((snapshot, index) => {
     const previous = snapshots[index - 1] ?? merged

@@ -105,7 +105,8 @@ function addPastOf(past: Past, value: Dotted): void {
 function addValues(past: Past, values: readonly Dotted[]): Past {
   for (const value of values) {
     if (isStamped(value)) addRun(past, runOf(value), value[COUNTER])
-    // A default that nobody has set has the time 0, and loses to every value anyway.
+    // A field that was only filled with its default has the time 0. It loses to every value anyway,
+    // so the past need not name it.
     else if (value[TIME] > 0) past.unstampedUntilMs = Math.max(past.unstampedUntilMs, value[TIME])
     if (isOfUpgrade(value)) addRun(past, runOfResult(value), 0)
   }
@@ -162,7 +163,9 @@ export function unreplaced(
       if (!isStamped(value))
         return next === undefined || value[TIME] > past.unstampedUntilMs || isKept(value)
       const isReplaced = value[COUNTER] <= (past.runs.get(runOf(value)) ?? 0)
-      // A dismissal lengthens a stamp (`replacing`), so the longer copy has all of the shorter one.
+      // When a user dismisses a conflict, the shown value stays, and the losers are appended to its
+      // stamp (`replacing`). A merge can then have that value twice, with the longer stamp and with
+      // the shorter one. The longer stamp says all that the shorter one does, so the shorter goes.
       const isCopy = next?.[COUNTER] === value[COUNTER] && next[ACTOR].startsWith(value[ACTOR])
       addPastOf(past, value)
       return next === undefined || !(isReplaced || isCopy)
@@ -180,8 +183,9 @@ export function liveValues(values: readonly Dotted[]): readonly Dotted[] {
 }
 
 /**
- * A stamped `winner` that has also replaced these `losers`. It keeps its run and its time. So if Ada
- * dismisses a conflict while Ben edits the value that both see, his edit replaces hers.
+ * Dismisses a conflict: returns `winner`, with a stamp that says that it has also replaced the
+ * `losers`. It keeps its run, its counter and its time, and so is no new edit. If Ada dismisses a
+ * conflict while Ben edits the value that both see, his edit still replaces that value.
  */
 export function replacing(winner: Dotted, losers: readonly Dotted[]): Dotted {
   const past = textOfPast(historyOf(losers), losers.length + pastRunsMax(winner[JSON_TEXT]))
@@ -222,7 +226,9 @@ export class Runs {
   /** Stamps a value of the edit with this number, whose writer has this tag, in this schema version. */
   stamp(tag: string, edit: number, version: number, { json, timeMs, replaced }: NewValue): Dotted {
     const [draft, other] = replaced
-    // A put is computed again on top of its own draft. That makes no second value of a first one.
+    // A put is computed a second time, on top of its *draft*, which is the result that the device
+    // stored while it waited for the owners. If the register has only this edit's own value, that
+    // value is kept. A new stamp would give it a past, although it may be the register's first.
     if (draft?.[JSON_TEXT] === json && other === undefined && this.#isOfEdit(draft, edit))
       return draft
     const past = historyOf(replaced)
@@ -230,15 +236,20 @@ export class Runs {
     const counter = (this.#lastValues.get(run)?.counter ?? 0) + 1
     this.#lastValues.set(run, { counter, edit })
     past.runs.delete(run)
-    // The values that it replaces itself come first in `past`, and none of them is left out.
+    // The limit cuts only older history. The runs of the `replaced` values come first in `past`,
+    // and all of them are kept.
     const pastText = textOfPast(past, Math.max(replaced.length, pastRunsMax(json)))
     return [mark + tag + run + textOfVersion(version) + pastText, counter, timeMs, json]
   }
 
   /**
-   * Stamps a value that this edit creates its entry with, in the form that takes three bytes
-   * (`compact-stamps.ts`). Its tag names this creation and not the peer, so that it can be most of
-   * the run too. One more character counts the values. Beyond 64, the result is `undefined`.
+   * Stamps a value of a new entry, so that the stamp can be stored in three bytes
+   * (`compact-stamps.ts`). The tag is not the peer's usual one: it has two characters that are
+   * chosen for this edit, and two that follow from the time. The run repeats the tag, and adds one
+   * character that differs for each value. So only three characters need to be stored.
+   *
+   * That last character allows 64 values. If the run is taken already, the result is `undefined`,
+   * and the caller uses `stamp`.
    */
   stampFirst(edit: number, version: number, { json, timeMs }: NewValue): Dotted | undefined {
     const tag = creationTag(twoDigitsOf((this.#start() >>> 20) + edit), timeMs)
@@ -267,7 +278,7 @@ export class Runs {
     return undefined
   }
 
-  /** A step of 4 counts up the last character of a run's name. */
+  /** A run's name drops the lowest 2 bits of its id, so adding 4 gives the next name. */
   #newRun(): string {
     return runName((this.#start() + 4 * ++this.#begun) >>> 0)
   }

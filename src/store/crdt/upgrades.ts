@@ -3,9 +3,11 @@
  * devices both upgrade an entry from kilograms to grams, each from the value that it has. If both
  * upgrades counted, a counter would be converted twice.
  *
- * So an upgrade writes under actors of its own, and leaves an annotation at the root. The upgrade
- * to the highest version wins, and among those the one from the latest value. A merge drops all
- * that the others wrote. What people edited afterwards has their dots, and stays.
+ * So an upgrade writes under *actors* (writer ids) of its own, and lists itself in an annotation at
+ * the root of the entry's CRDT state, the *store*. When a merge brings several upgrades together,
+ * they are ranked: the higher target version comes first, and then the upgrade that was made from
+ * the more recently edited value. The first one wins, and the merge drops what the other upgrades
+ * wrote. What people edited afterwards is stored under their own actors, and stays.
  *
  * `upgraded` writes an upgrade, and `withOneUpgrade` removes the losers' writes after a merge.
  *
@@ -82,8 +84,9 @@ const resultHashLength = 10
 const recognisedVersionsMax = 16
 
 /**
- * The store with `value`, the result of the application's `upgrade`, written into it. It wins over
- * the upgrades of `rival`.
+ * Writes `value`, the result of the application's `upgrade`, into `stored`, and adds the annotation
+ * of this upgrade. When an upgrade is made again, `rival` is the store with the outdated upgrades,
+ * and the new one is given a higher recency than their winner.
  */
 export function upgraded<Value>(
   type: DataType<Value>,
@@ -113,8 +116,9 @@ export function upgraded<Value>(
       registerActor,
       upgraders
     })
-  // The upgrade's actor is a hash of what it adds. So a trial write under a placeholder comes
-  // first.
+  // Two devices that make the same upgrade must use the same actor, so that their counts merge into
+  // one. So the actor is a hash of the values that the upgrade writes under it. A trial write under
+  // the placeholder actor 'upgrade' finds those values.
   const additions = additionsIn(writtenBy('upgrade', '')).get('upgrade')
   const actor = actorOf(stored.version, additions ?? [])
   // The name begins with that of the original, if there is one, so that `hasUpToDateUpgrade` can
@@ -140,8 +144,8 @@ export function upgraded<Value>(
 }
 
 /**
- * True if the store has an original, and the upgrade that counts was made of another. One by
- * release 0.1.0 counts in any case.
+ * True if the store has an original, and the winner was made from a different original, as after a
+ * late edit of an old app has been merged into it. An upgrade by release 0.1.0 is never outdated.
  */
 export function hasOutdatedUpgrade(store: DotStore): boolean {
   return (
@@ -167,8 +171,8 @@ export const resultOfWinner = (store: DotStore): string | undefined =>
   winnerOf(store)?.slice(-resultHashLength)
 
 /**
- * The name of the annotation on the original, with which the name of an upgrade that is made of it
- * begins.
+ * The name under which the store keeps its original, which is a hash of that original. The name of
+ * each upgrade that is made from the original begins with it.
  */
 function originalOf({ root }: DotStore): string | undefined {
   return childOf(root, ORIGINAL_NODE).values.find(([, , version]) => version > 0)?.[0]
@@ -183,7 +187,10 @@ function losesRemovables(before: DotNode, after: DotNode): boolean {
   )
 }
 
-/** About when the entry that an upgrade has converted to this value was last edited. Otherwise 0. */
+/**
+ * For a value that an upgrade has written, returns about when the entry was last edited before that
+ * upgrade. Returns 0 for any other value, or if the time is unknown.
+ */
 export function upgradeTimeOf(store: DotStore, [actor]: Dotted): number {
   const recency = upgradesIn(store).find(({ actors }) => actors.includes(actor))?.recency ?? 0
   return recency < recognisedRecency - 1 ? recency : 0
@@ -196,15 +203,19 @@ export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string,
 }
 
 /**
- * Drops what the losing upgrades wrote, with three exceptions that would lose what people wrote.
- * None of them holds for what is in the `original` of which the winner was made, because there the
- * winner has seen everything.
+ * Drops what the losing upgrades wrote. But a loser may have converted an edit that the winner
+ * never saw, and dropping the conversion would lose that edit. So there are three exceptions:
  *
- * - A map's entry in which the winner wrote nothing keeps the best upgrade that it has.
- * - A loser that has replaced elements or keys keeps its own, if it had seen edits that the winner
- *   had not. The originals are gone.
- * - A register that a loser has converted in place keeps that value, if the winner had not seen the
- *   edit that it was made of.
+ * - If the winner wrote nothing in a map's entry, the highest-ranked upgrade that did write there
+ *   counts for that entry.
+ * - A loser that has replaced a set's elements or a map's keys, as by renaming them, keeps its
+ *   replacements if it had seen edits that the winner had not. The elements and keys that it
+ *   replaced are gone, so nothing else is left of those edits.
+ * - A register that a loser has converted in place (into the same field) keeps that value, if the
+ *   winner had not seen the edit that it was converted from.
+ *
+ * `original` is given if the winner is known to be made from it. The exceptions do not apply to
+ * what is in `original`, because the winner has seen all of that.
  */
 export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   const upgrades = upgradesIn(store)
@@ -240,13 +251,16 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
       const below = childOf(originalNode, name)
       if (isEntry(name) && rest.values.length === 0) return emptyNode
       if (!isEntry(name) || below !== emptyNode) return withoutLosers(rest, winner, below)
-      // The original lacks this entry, so the best upgrade that has written in it counts there.
+      // The original lacks this map entry, so the highest-ranked upgrade that has written in it is
+      // the winner there.
       const authors = actorsIn(rest)
       const bestInEntry = upgrades.find(({ actors }) => actors.some(actor => authors.has(actor)))
       return withoutLosers(rest, bestInEntry, below)
     })
   const hasLost = losesTo(upgrades[0])
-  // A loser is not "seen": it counts again if a later upgrade was built on it.
+  // The losers' actors also leave the version vector `seen`. A merge takes a value that is seen but
+  // absent for a removed one, and a loser's values must count again if a later upgrade turns out to
+  // be built on that loser.
   return {
     version: store.version,
     seen: new Map([...store.seen].filter(([actor]) => !hasLost(actor))),
@@ -257,7 +271,10 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
 /**
  * Say that Ann's upgrade fills a stock counter with 10, and she takes 8. Then Bob's upgrade wins,
  * which fills it with 5. The counter would show -3, which nobody meant. So in that case the count
- * that Ann saw stays in place of the winner's. The `annotation` is made in `data-types.ts`.
+ * that Ann saw stays in place of the winner's.
+ *
+ * `all` has the counter's counts, and `rest` has them without the losers'. The `annotation` has the
+ * amount taken and the count that it was taken from (`data-types.ts`).
  */
 function withoutOverdraft(
   upgrades: readonly Upgrade[],
@@ -317,13 +334,17 @@ function convertsUnseenEdit(
   rest: readonly Dotted[]
 ): boolean {
   if (winner === undefined) return false
-  // Times up to the version's number belong to values that no person wrote.
+  // An upgrade reads no clock, and only adds 1 to a register's time. So a register that only
+  // upgrades have written has a tiny time, which is at most the version's number.
   const isFromEdit = timeMs > winner.to
   // Only an upgrade to the winner's version has the winner's units.
   if (!isFromEdit || !upgradesTo(winner.to, upgrades, actor)) return false
   const hasWinnerConverted = rest.some(([other]) => other === winner.name)
   const editMs = timeMs - 1
-  // An upgrade keeps a stamped edit beside its conversion, so that tells nothing about the winner.
+  // If `rest` still has a value of the edit's own time, the winner has seen that edit and left it
+  // as it was, so the loser's conversion goes. There are two cases in which such a value proves
+  // nothing. It may be the winner's conversion of an earlier edit. Or it has a stamp (`stamps.ts`),
+  // and every upgrade, the loser too, leaves stamped values beside its conversion.
   return rest.every(
     other => other[TIME] < (hasWinnerConverted || isStamped(other) ? timeMs : editMs)
   )

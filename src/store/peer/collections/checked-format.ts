@@ -9,12 +9,19 @@ import type { Format } from './formats.ts'
 
 /**
  * The edits that have passed validation, each known by its `Writer`, and whether they passed as a
- * put or as an update. A put is computed again on top of its own *draft*, the value that the device
- * has stored while it waited for the owners. A second validation would mistake that for an edit.
+ * put or as an update.
+ *
+ * A put is computed twice. The device stores the first result as a *draft* while it waits for the
+ * owners, and then computes the put again on top of that draft. Only the first result is validated.
+ * The second time, `check` would find the draft among the siblings, and would take Ada's put of a
+ * new entry for an edit of an existing one.
  */
 const validatedEdits = new WeakMap<Writer, { readonly isPut: boolean }>()
 
-/** The checks that only observe. A write goes exactly as it would without such a check. */
+/**
+ * The checks that only watch writes, and refuse none. A write with such a check goes exactly as it
+ * would without one: malformed siblings are not left out, and a put is not retried as an update.
+ */
 export const observers: WeakSet<EntryCheck> = new WeakSet()
 
 export function checkedFormat<Value>(
@@ -24,6 +31,7 @@ export function checkedFormat<Value>(
 ): Format<Value> {
   const validate: NonNullable<Format<Value>['check']> = (siblings, value) => {
     const answer: unknown = check({ ...entry, siblings, value, deleted: format.deleted })
+    // With this answer, `check` asks the outbox not to combine the write with earlier unsent ones.
     if (answer === writeStep) checked.isStep = true
   }
   const checked: Format<Value> = {
@@ -45,8 +53,9 @@ export function checkedFormat<Value>(
       try {
         return write(siblings, { ...writer, isPut })
       } catch (error) {
-        // A put that differs in nothing states all fields. If the user may change only some, it is
-        // retried as an update, which states none.
+        // Ada saves an entry unchanged. Such a put writes every field again with a new time, so
+        // `check` refuses it if she may change only some fields. An update writes only the fields
+        // that differ. So a failed put of an existing entry is tried once more, as an update.
         if (isPut && siblings.some(each => each.value !== undefined))
           return write(siblings, { ...writer, isPut: false })
         throw error

@@ -76,6 +76,8 @@ export class Clearings {
     const lists = given.map(partBytes)
     this.#engineLink.mustRun()
     const request = checkRequestOptions(this.#engineLink.options, 'delete', options)
+    // The engine calls `back` in this tab with each page of items that it deletes. It waits for the
+    // answer only if there is a `before` hook, which must finish before the page is deleted.
     const back: BeforeDeletes = async page => {
       onPage?.(page)
       if (before === undefined) return

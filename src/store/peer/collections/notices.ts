@@ -37,8 +37,10 @@ export class Notices {
   }
 
   /**
-   * The call does not fail: a program may change its argument, and then decide to write nothing.
-   * Most have just forgotten to return it, and a developer who listens to nothing must hear that.
+   * Warns of an update whose function has changed its argument and returned nothing. The call does
+   * not fail, because the function may have decided to write nothing. But usually the developer has
+   * forgotten the `return`. So if nobody listens to `error` events, the warning goes to the
+   * console.
    */
   changeNotReturned(list: string): void {
     const { events, options } = this.#engineLink

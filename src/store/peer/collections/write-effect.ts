@@ -62,7 +62,9 @@ export function changeOf({
   written
 }: Pick<CheckedWrite, 'before' | 'after' | 'written'>): EntryChange {
   const own = infoOf(written)
-  // The write counts even if another sibling hides it, because that sibling may go.
+  // `maximalSiblings` hides a sibling that another one's writer had seen, and shows only one
+  // sibling for each request. The written sibling is always included, even if it is hidden now,
+  // because it would show once the sibling that hides it is gone.
   const others = maximalSiblings(after).filter(({ dot }) => formatDot(dot) !== own.dot)
   return {
     before: maximalSiblings(before).map(infoOf),
@@ -72,8 +74,8 @@ export function changeOf({
 }
 
 /**
- * Returns the effect of `change`, whose parts are computed lazily. `options` must have neither a
- * schema nor encryption.
+ * Returns the effect of `change`, whose parts are computed lazily. The effect describes the values
+ * as they are stored, so `options` must have neither a schema nor encryption.
  */
 export function effectOf(options: CollectionOptions<unknown>, change: EntryChange): WriteEffect {
   const entry = decodeLazily(formatOf(options), change)
@@ -185,8 +187,9 @@ function dataTypeEffect(
       return { version: original.version, value, upgraded }
     },
     misfits: once(() => {
-      // The write may be an edit of a stale copy, with a type error that somebody has fixed since.
-      // So the errors of the merged result count.
+      // Ben edits a stale copy, and so writes back a type error that Ada has fixed since. If the
+      // merge has her fix, his write adds no error. So errors in the written value only prompt a
+      // closer look, and what counts is the errors that the merge has and the entry lacked.
       const hasTypeErrors = typeErrorsIn(type, writtenStore().root).length > 0
       const typeErrors = hasTypeErrors
         ? typeErrorsIn(type, storeAfter().root, storeBefore()?.root)
@@ -218,8 +221,11 @@ function dataTypeEffect(
         speaksForOthers({ before, after: storeAfter(), device: deviceOf(peerId), mayUpgrade })
       )
     },
-    // Both sizes leave out the CRDT metadata that the entry had already, and the stamps, up to
-    // `metadataBytesMax`. Otherwise an entry would become too large by being edited in many visits.
+    // `bytesBefore` and `bytesBeyond` give the entry's size before and after the write, for the
+    // app's size limit. CRDT metadata grows with each page or process that edits the entry, so an
+    // entry could outgrow the limit although its content stays the same. So neither size counts the
+    // metadata that the entry had already, nor the *stamps* (the version vectors of its registers).
+    // At most `metadataBytesMax` bytes are exempt in this way.
     bytesBefore: () => {
       const before = storeBefore()
       const metadata = before === undefined ? 0 : metadataBytes(before) + stampBytes(before)
@@ -234,6 +240,7 @@ function dataTypeEffect(
       const isUpgrade =
         mayUpgrade && before !== undefined && before.version < writtenStore().version
       const metadata = before === undefined ? 0 : metadataBytes(isUpgrade ? storeAfter() : before)
+      // Metadata that the write removes is no longer exempt.
       const kept = Math.min(metadata, metadataBytes(storeAfter()))
       const exempt = (store: DotStore): number =>
         Math.min(kept + stampBytes(store), metadataBytesMax)

@@ -46,13 +46,19 @@ export function tracesOf(run: Pick<Run, 'options' | 'tickets'>, route: MoveRoute
   if (!mayLeaveAddress) return { tombstone: moveTombstone.closed }
   if (keepsShape)
     return { tombstone: isOfCodec ? moveTombstone.ofCodec : moveTombstone.followed, addressKey }
-  // Where no server refuses the edit, that of a data type may still follow, field by field.
+  // The destination may have no room for a late edit, so the move is marked as `closed`, which
+  // tells a server to refuse such an edit. But there may be no server that does. An edit of a data
+  // type can then still follow field by field, so it gets an address. A codec's value cannot.
   return { tombstone: moveTombstone.closed, ...(!isOfCodec && { addressKey }) }
 }
 
 /**
- * Under access rules, a list's first scope is the team or the user, unless one grant covers both
- * places. Ben's team must not learn the name of the team to which Ada has taken a job.
+ * True if the entry stays with the same users, so that an address may tell where it went. Ben's
+ * team must not learn the name of the team to which Ada has taken a job.
+ *
+ * Without access rules (no `authorities`), that always holds. With them, a list's first scope names
+ * its team or user, as "firm" does in "jobs:firm:open". So both lists must have the same first
+ * scope, or one grant of the ticket must cover both places.
  */
 function staysWithSameUsers(
   { options, tickets }: Pick<Run, 'options' | 'tickets'>,
@@ -65,13 +71,20 @@ function staysWithSameUsers(
 
 const firstScopeOf = ([list]: EntryPath): string | undefined => /:(?:\\.|[^:])*/.exec(list)?.[0]
 
-/** Each write beside a tombstone that is kept adds a dot to the contexts of its key. */
+/**
+ * After this many writes, a move's tombstone is no longer spared (`withoutMissedMove`). Each write
+ * that spares it adds a dot to the contexts of its key.
+ */
 const writesBesideTombstoneMax = 32
 
 /**
- * The record without the tombstone of a move that the value of a codec has missed. A write that is
- * made to the result leaves that tombstone in place. Ben may go on typing when he is back online,
- * and a codec's value has no room for a note that it belongs elsewhere.
+ * Hides a move's tombstone from a writer, so that the write does not supersede it, and the
+ * tombstone stays stored. This applies where the record also has a codec's value that has missed
+ * the move.
+ *
+ * Ada moves a note while Ben edits it offline, and he goes on typing when he is back online.
+ * Readers must still learn of the move, to take his text to the new place. A data type records that
+ * in its value, but a codec's value has no room for it, so the tombstone has to stay.
  */
 export function withoutMissedMove(record: WholeRecord): WholeRecord {
   const { context, siblings } = record
