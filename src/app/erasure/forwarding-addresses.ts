@@ -1,6 +1,7 @@
 /**
  * Erases the *forwarding addresses* of an entry. A move leaves such a key at its source, which says
- * where the entry went (`dynamo/core/move-traces.ts`). It has no values, but an id can be a name.
+ * where the entry went (`dynamo/core/move-traces.ts`). An address has none of the entry's content.
+ * But it has the entry's id, which can be personal data, such as a name.
  */
 import {
   addressListOf,
@@ -23,8 +24,9 @@ interface Address extends Pick<RangeEntry, 'key' | 'context'> {
 const nameOf = ([list, id]: EntryPath): string => JSON.stringify([addressListOf(list), id])
 
 /**
- * Deletes the address at `path`, and each one that leads there. If a job has moved from "new" to
- * "open" and on to "done", those are two. One that it has left in another collection only expires.
+ * Deletes the address at `path`, and each address that leads there, directly or through others. A
+ * job that has moved from "new" to "open" and on to "done" has left two. An address in another
+ * collection is not searched for, and stays until it expires.
  */
 export async function eraseAddresses(
   namesUnder: NamesUnder,

@@ -10,9 +10,10 @@
  * attempts alone, so every merge agrees. An annotation that is pushed out by later ones leaves a
  * fingerprint of its request, if the caller had named that (`fingerprints.ts`).
  *
- * A caller may learn the request id only from the error of its first attempt. That attempt is made
- * before it has an id, so its annotation has no request in its name, and readers put in that of the
- * sibling. The annotation is dropped when the call has succeeded.
+ * A caller who names no request id may still retry, with the id from the error of its first
+ * attempt. That attempt is computed before it has an id, so its annotation names no request. The
+ * stored sibling does have the request id, and readers copy it into the annotation (`writtenBy`).
+ * Once the call has succeeded, the writer's next edit drops the annotation.
  *
  * In the code, a *store* is a value's CRDT state, which is a tree of nodes (`dot-store.ts`). An
  * *actor* is the name under which a device edits, and a *count* is one actor's share of a counter.
@@ -90,8 +91,9 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 export function writtenBy(request: string, store: DotStore): DotStore {
   const annotations = annotationsOf(store.root)
   if (request === '' || !annotations.some(lacksRequest)) return store
-  // A value that release 0.1.0 has edited has the annotation of the write before that edit, also
-  // where the edit repeated a request.
+  // Release 0.1.0 keeps annotations without reading them. After its edit, the annotation without a
+  // request is left over from the previous write. If that edit repeated a request which the store
+  // has already, naming the leftover after it would make a false second attempt. So it is dropped.
   if (hasAttempt(store, request))
     return withAnnotations(
       store,
@@ -124,7 +126,8 @@ export function withAttempt(
     return !hasSucceeded({ actor: actorOfAttempt(annotation), counter: annotation[COUNTER] })
   }
   const annotations = annotationsOf(before.root).filter(mayBeRetried)
-  // A put is made on top of its own draft, and finds its request there. Both are one attempt.
+  // While the owners are slow, a put stores a provisional result, its *draft*. The final run is
+  // applied on top of that and finds its own request there. Both runs are one attempt.
   const needsAnnotation =
     request === undefined ? additions.length > 0 : !hasAttempt(before, request)
   if (needsAnnotation) {

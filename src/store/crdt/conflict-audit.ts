@@ -1,7 +1,12 @@
 /**
- * The part of a write's audit (`audit.ts`) that concerns the values which a register does not show.
- * A reader lists such a *loser* as a conflict, and its stamp (`stamps.ts`) decides which later
- * arrivals a merge drops. So a validator must judge both.
+ * The part of a write's audit (`audit.ts`) that concerns conflicts. The audit inspects the raw CRDT
+ * state, so that a modified client cannot hide a change from a validator.
+ *
+ * A *register* is the node of one plain value, such as a title. It keeps all concurrent values, and
+ * shows the latest. A user's value has a *stamp*, which says what it has replaced (`stamps.ts`).
+ * Without changing the shown title, Ben could add a losing value, which Ada would see as a
+ * conflict. Or he could alter a stamp, so that a merge drops her edit as replaced. So a validator
+ * must judge the losing values and the stamps too.
  */
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
@@ -21,12 +26,16 @@ import {
 import { isStamped, isWellFormed, liveValues, versionOf } from './stamps.ts'
 
 /**
- * Bounds on a register's values, because the time to list its conflicts grows with their square. An
- * edit adds one, and a move or an undo those that its entry had.
+ * Bounds on a register's values, because the time to list its conflicts grows with the square of
+ * their number. `added` limits one write, and `all` the total. An edit adds only one value, but a
+ * move or an undo brings along all the values that the register had.
  */
 const valuesMax = { added: 64, all: 1024 } as const
 
-/** Inside a map, a release before 0.11.0 gives an unstamped value a new dot at each edit of its key. */
+/**
+ * Identifies a value across a write. An unstamped value is known by its time and JSON alone,
+ * because inside a map, a release before 0.11.0 gives it a new dot at each edit of its key.
+ */
 const identityOf = (value: Dotted): string => String(isStamped(value) ? value : value.slice(2))
 
 function missingFrom(others: readonly Dotted[], values: readonly Dotted[]): readonly Dotted[] {
@@ -34,7 +43,11 @@ function missingFrom(others: readonly Dotted[], values: readonly Dotted[]): read
   return values.filter(value => !known.has(identityOf(value)))
 }
 
-/** The registers to which `after` adds what no edit writes. */
+/**
+ * Lists the registers in which the write has added something that an honest client would not: too
+ * many values, a malformed stamp, a stamp of a later schema version than the entry's, or a stamped
+ * value that the field's type does not accept.
+ */
 export function malformedIn(
   rootType: DataType<unknown>,
   after: DotStore,
@@ -46,7 +59,8 @@ export function malformedIn(
     const added = missingFrom(childOf(old, REGISTER_NODE).values, values)
     const isMalformed = (value: Dotted): boolean => {
       if (!isStamped(value)) return false
-      // A record's own register is that of `authored`, which has no stamps.
+      // Only an `authored` record has `lastChange`. It notes its last writer in a register of its
+      // own, whose values are never stamped.
       if (type.lastChange || !isWellFormed(value) || versionOf(value) > after.version) return true
       // In an earlier version, the field may have had another type.
       return (

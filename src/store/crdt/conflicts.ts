@@ -5,7 +5,9 @@
  * a *dismissal*, which keeps the winner.
  *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
- * kinds of nodes.
+ * kinds of nodes. A *register* is a node for one plain value, such as a title. A user's write there
+ * is *stamped*: in place of an actor, it has a small version vector that says which values it has
+ * replaced. The values of schema upgrades and of releases before 0.11.0 have no stamp.
  */
 import type { Conflict, Conflicts, Resolution } from '../api/conflicts.ts'
 import type { Authorship, DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
@@ -129,15 +131,18 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
   const isUpgrade = (write: Dotted): boolean => upgraders.has(write[ACTOR])
   const versionsBehind = (write: Dotted): number =>
     isStamped(write) ? store.version - versionOf(write) : 0
-  // `source` is the value that the winner was converted from, and so no rival of it. An upgrade dates
-  // its result one millisecond after that value, for each version.
+  // If an upgrade has written the winner, the value that it converted may still be in the register:
+  // 8 euros beside 800 cents. That is no conflict. This `source` is recognised by its time, because
+  // an upgrade dates its result one millisecond later for each version that it advances.
   const source = isUpgrade(latest)
     ? others.find(write => latest[TIME] - write[TIME] <= versionsBehind(write))
     : undefined
   const winner = { value: type.read(node), writes: [latest] as [Dotted, ...Dotted[]] }
   const candidates = [winner]
-  // Ada corrects the cents that an upgrade has made of 800 euros. Then Ben's 80 euros arrive from
-  // his old tab, and the upgrade is made again. Its new result is concurrent with her edit.
+  // What an upgrade has written is normally not listed as a loser. The exception is a result of the
+  // latest upgrade that no editor of the register has seen. Ada corrects the cents that an upgrade
+  // has made of 800 euros. Then Ben's 80 euros arrive from his old tab, and the upgrade is made
+  // again. Its new result carries Ben's edit, which Ada never saw, so it is listed as a conflict.
   const isLateResult = (write: Dotted): boolean =>
     upgraders.get(write[ACTOR]) === Math.max(...upgraders.values()) &&
     versionOf(latest) === store.version &&
@@ -195,8 +200,10 @@ export function endingsOf(
     if (isKept && ended.length === 0) return []
     const [latest] = winner.writes
     const valuesAfter = (edit: Edit): readonly Dotted[] => {
-      // A choice is a write, also that of the shown value. If Ada chooses the other one meanwhile,
-      // both choices stay. A dismissal says nothing for the shown value, and keeps its stamp.
+      // A choice is a new write, even if it picks the value that is shown. So if Ada and Ben choose
+      // different values concurrently, both choices stay, as a new conflict. A dismissal writes no
+      // new value: the winner keeps its identity and time, and only notes that it replaces the
+      // losers. So if Ben edits the winner meanwhile, his edit replaces it without a conflict.
       const isReused = choice === undefined && isStamped(latest)
       const replaced = isKept ? [...winner.writes, ...ended] : ended
       const written = isReused

@@ -141,10 +141,11 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
   const childAfter = (name: string): DotNode => {
     const current = childOf(node, name)
     const deleted = childOf(old, name)
-    // A name with a dot is a field of a record.
+    // A name that begins with a full stop is a field of a record.
     if (name.startsWith('.')) return restored(current, deleted, takesDots)
     if (name === SOURCES_NODE && current.values.length === 0) return deleted
-    // An entry that is put back is still at home where it was moved to.
+    // The note of the entry's last move comes back too. Among copies of a moved entry, that note
+    // decides which key is the right one.
     if (name === MOVES_NODE) return deleted
     const value = name === REGISTER_NODE ? latest(current.values) : undefined
     if (value !== undefined) return restoredRegister(value, liveValues(deleted.values))

@@ -135,7 +135,8 @@ export class KnownCounts {
       const sum = sumOf([own])
       const { place } = cursor
       const counter = { own, counts: [own], place, enclosing: cursor.enclosing(), site, atMs }
-      // A put may be made several times, and then finds its own earlier form.
+      // A put may be computed several times, as for the screen and then for the owners. The counts
+      // that are found may include the one from its earlier run, which must not be added again.
       const counts = this.#countsFor(counter, before, edit).filter(
         ([actor]) => actor !== own[ACTOR]
       )
@@ -172,7 +173,18 @@ export class KnownCounts {
       if (known.place.list === list && isRead(known.last)) this.#remember(known, 'delete', nowMs)
   }
 
-  /** The counts that a new counter begins with. */
+  /**
+   * Returns the counts that a new counter begins with. The caller then adjusts the edit's own
+   * count, so these counts do not change the sum that is written. They only matter in a later
+   * merge.
+   *
+   * - An update that moves no map key takes over no counts. It may cancel removed ones.
+   * - A put, or an update that moves a map key, takes over the counts of the counter that it puts
+   *   back or moves. It also cancels the other counts that it replaces at this place.
+   *
+   * `moved` renames the actors of counts that come from another `home` (`moves.ts`), so that they
+   * do not collide with actors that the destination has already.
+   */
   #countsFor(
     counter: NewCounter,
     before: DotStore | undefined,
@@ -205,7 +217,10 @@ export class KnownCounts {
       const undone = hasSameSumHere ? here : removedSource
       return cancelled(hasSameSumHere && !wasRemovedHere ? [] : countsOf(undone), edit)
     }
-    // A put states a count, so it takes the place of an equal one that it has not been shown.
+    // `replaced` are the earlier counts at this place, which must not add to the new sum if a merge
+    // brings them back. They are those that were removed, or that have the same sum. If this page
+    // has read 3 here and now puts 3, the put means 3 and not 6, even if the value that it is
+    // applied to lacks that counter.
     const replaced = wasRemovedHere || hasSameSumHere ? countsOf(here) : []
     const isPutBack = hasSameSumHere && (isSourceOf(counter, here) || isOfThisPut(here, own))
     // A counter with counts from this place has been moved away from here, and is on its way back.
@@ -213,7 +228,9 @@ export class KnownCounts {
     const isReturning =
       read !== here &&
       countsOf(read).some(([actor]) => replaced.some(count => count[ACTOR] === actor))
-    // Two devices that put back or move the same counter count once. Any other is a new one.
+    // A counter that is put back or moved takes over the counts of its source. So if Ada and Ben
+    // both move the same 3, the merge has those counts once. A counter without a source takes over
+    // none, and counts as new.
     const movedFrom = removedSource ?? (isReturning ? read : undefined)
     const counts = countsOf(isPutBack ? here : movedFrom)
     const actors = new Set(counts.map(([actor]) => actor))
@@ -235,7 +252,9 @@ export class KnownCounts {
       if (next === child) continue
       if (isFieldOrKey(name)) {
         const inner = cursorBelow(cursor, name, child, staying !== undefined)
-        // Reads are frequent, and serve only `markCleared`, which removes whole entries.
+        // Reads are frequent, so they do not record the enclosing map values. Enclosing values
+        // matter only after a removal, and a counter that was merely read is removed only by
+        // `markCleared`, which removes whole entries.
         this.#track(
           child,
           isRead(observation) ? { ...cursor, place: inner.place } : inner,
@@ -339,6 +358,9 @@ function isRemoved(
   edit: CountsEdit
 ): boolean {
   if (!isRead(last)) return true
+  // This page has only read the counter. If the whole entry is absent, the proof is a delete that
+  // is later than the value read. If a map key is absent, the proof is that the entry has seen the
+  // key's last edits (`keyEdits`), and still lacks the key.
   if (before === undefined) return edit.hybridTime > last
   return keyEdits.length > 0 && keyEdits.every(dot => hasSeen(before.seen, dot))
 }

@@ -1,7 +1,11 @@
 /**
  * The fields that a move leaves out, because the type of its destination lacks them. Say that Ada
- * archives an expense without its amount. Ben's concurrent edit of the title can follow it, but an
- * edit of the amount would be lost there. This file tells the two apart.
+ * archives an expense without its amount. Ben's concurrent edit of the title can be forwarded to
+ * the archive, but an edit of the amount would be lost there.
+ *
+ * To tell the two apart, the move stores a hash for each field that it leaves out
+ * (`leftOutVersions`). The repair that finds Ben's copy computes those hashes again. If one is new,
+ * he has edited a field that the archive lacks, and the entry moves back instead.
  *
  * A *store* is the CRDT state of an entry, a tree of nodes. Each value in it is a tuple of actor,
  * counter, time and JSON. `dot-store.ts` lists the kinds of nodes.
@@ -38,7 +42,10 @@ export function hasAllFields(to: Type | undefined, from: Type | undefined): bool
 /** Only records and maps have `typeAt`. */
 const isLeaf = (type: Type): boolean => type.typeAt === undefined
 
-/** Drops what `from` reads and `to` does not. What `from` does not know stays. */
+/**
+ * Drops the nodes that the type `from` reads and the type `to` lacks, or reads differently. Nodes
+ * that `from` does not know stay.
+ */
 export function withoutLeftOut(node: DotNode, from: Type, to: Type | undefined): DotNode {
   if (to === undefined || isLeaf(from) !== isLeaf(to)) return emptyNode
   if (isLeaf(from))
@@ -52,14 +59,16 @@ export function withoutLeftOut(node: DotNode, from: Type, to: Type | undefined):
 }
 
 /**
- * Returns a *version* for each field of `whole` of which `part` lacks something. It is a hash of the
- * dots and times of the missing values, so any edit of them changes it. The values themselves do not
- * count: readers of the destination could guess a short one by its hash.
+ * Returns a hash for each field of `whole` of which `part` lacks something. It is called the
+ * field's *version*, and is no schema version. It covers the dots and times of the missing values,
+ * so any edit of them changes it. It does not cover the values themselves, because readers of the
+ * destination could guess a short value by its hash.
  */
 export function leftOutVersions(whole: DotStore, part: DotStore): readonly string[] {
   return [...whole.root.children].flatMap(([name, field]) => {
     const missing = missingWrites(name, field, childOf(part.root, name))
-    // An old app's edit changes what an upgrade has written, and need not change its time.
+    // The hash includes the name of the schema upgrade in force (`winnerOf`). After an old app's
+    // edit, the upgrade is made again, and may write another value with the same time.
     return missing.length === 0
       ? []
       : hashOf(JSON.stringify([winnerOf(whole), missing])).slice(0, 8)

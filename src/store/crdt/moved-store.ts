@@ -90,9 +90,12 @@ function countedByRoute(before: DotNode, after: DotNode, route: Route): DotNode 
 }
 
 /**
- * True if the two keys of a move hold replicas of one entry, as after a move that has met an edit.
- * One must have come from the other's key. They must also share a write, because the key "table 7"
- * has one guest after another.
+ * True if the entry at the destination (`occupant`) is a replica of the entry that moves. Say that
+ * Ada has moved a job, and Ben's concurrent edit has revived it at the source. Both keys then hold
+ * the same job.
+ *
+ * One of the two must have come from the other's key. They must also share a write, because a key
+ * can be used again for an unrelated entry, as "table 7" is for the next guest.
  */
 export function areReplicas(source: DotStore, occupant: DotStore, { from, to }: Route): boolean {
   const hasMoved = occupant.seen.has(actorFor(from)) || source.seen.has(actorFor(to))

@@ -6,16 +6,21 @@
  * An *actor* is the name under which a device edits, and a *count* is one actor's share of a
  * counter. The counts of retired actors become one *sum* under the device's own name. In the
  * version vector `seen`, that name maps to a time in place of a counter: the start of the last
- * retired actor. It stands for all actors of the device that began until then.
+ * retired actor. This one item claims that the value has all edits of all actors that the device
+ * began until then. So a merge drops any such edit that arrives later.
  *
- * That is true only if the device has seen them all. A device that was restored from a backup has
- * not seen the actors that it had after that backup, and would drop their counts. So a device
- * retires actors only in a value that owners have, and never its newest ones. By then the missing
- * edits have arrived. A refused write is missing for as long as the application leaves it waiting,
- * so meanwhile many more actors stay unretired.
+ * The claim can be false. Ada counts 2, and then restores her device from an older backup. If it
+ * retired actors in its restored copy, the sum would lack the 2, and the next merge would drop
+ * them. There are three precautions:
  *
- * With full replication, nobody can say that the missing edits have arrived. The device is its own
- * owner, and the edits may lie with one friend who is away for a year, or in a copy of the device's
+ * - Callers use `encodeRetired` only for a value that the owners have, so Ada's device meets her 2
+ *   first.
+ * - The newest `writer.actorsMax` actors are never retired, since their edits may be on their way.
+ * - A refused write stays out of the value until the app retries it, which may take long. While the
+ *   device has one, `actors.ts` sets `actorsMax` much higher.
+ *
+ * With full replication, the first precaution proves nothing, because the device is its own owner.
+ * The missing edits may lie with one friend who is away for a year, or in a copy of the device's
  * profile that no member knows of. So there a device retires actors only once the value is large.
  *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
@@ -92,8 +97,11 @@ export function withoutSummed(counts: readonly Dotted[]): readonly Dotted[] {
 
 /**
  * The period in which the actors of a count began. A sum stores the start of that period in its
- * field `time`, and the end in its field `counter`. It needs both, because a count that was removed
- * with a map's key is in no later sum, and may come back.
+ * field `time`, and the end in its field `counter`.
+ *
+ * The end alone would not tell which counts a sum contains. Say that Ada's count of Monday is
+ * removed with a map's key. She adds the key again, and later sums up her counts from Tuesday on.
+ * If Ben's concurrent edit brings Monday's count back, the start shows that the sum lacks it.
  */
 function startTimesOfCount([actor, counter, time]: Dotted): StartTimes {
   const origin = originOf(actor)

@@ -42,7 +42,7 @@ interface Findings {
 
 const findingsByUpgrade = new WeakMap<object, Findings>()
 
-/** The store, which lists the sources of this `upgrade` to its version. */
+/** Adds the annotation with the sources of `upgrade`, unless the store has it for its version. */
 export function withSources<Value>(
   type: DataType<Value>,
   store: DotStore,
@@ -97,8 +97,13 @@ function sourcesOf<Value>(
 }
 
 /**
- * The fields that `upgrade` does more with than to copy them. A spread such as `{ ...bill }` gets
- * them all, so two trials tell: which ones it asks for by name, and which it cannot do without.
+ * Returns the fields that `upgrade` uses, and does not merely copy. Recording its reads is not
+ * enough, because a spread such as `{ ...bill }` reads every field. So a field counts if it passes
+ * one of two tests:
+ *
+ * - `upgrade` reads it by name, outside a spread. The proxy `spy` records that.
+ * - With `poison` in place of the field's value, `upgrade` throws, fails to pass the poison on, or
+ *   gives another field a different value.
  */
 function fieldsReadBy(upgrade: (fields: Fields) => Fields, read: () => Fields): readonly string[] {
   const named = new Set<string | symbol>()
@@ -128,7 +133,7 @@ function fieldsReadBy(upgrade: (fields: Fields) => Fields, read: () => Fields): 
   const isUsed = (field: string): boolean => {
     const trial = attempt({ ...read(), [field]: poison })
     if (result === undefined || trial?.[field] !== poison) return true
-    // A random id differs anyway.
+    // A field that differs between two runs on the same input, such as a random id, proves nothing.
     const isStable = (other: string): boolean => isSameJson(result[other], again?.[other])
     try {
       return Object.keys(result).some(
@@ -152,6 +157,8 @@ export function mustKeepSources<Value>(
     each => each[COUNTER] <= version && version < each[TIME]
   )
   if (lists.length === 0) return
+  // The annotation has no list for most old versions. An upgrade from an earlier version takes this
+  // version's steps too, so the list of the nearest version at or below this one is used.
   const nearest = Math.max(...lists.map(each => each[COUNTER]))
   const before = type.read(root)
   // The order of a set's elements is no change.

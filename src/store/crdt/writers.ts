@@ -43,7 +43,7 @@ export function withWriters(store: DotStore, bylines: readonly string[]): DotSto
     .join(' ')
   const { values } = childOf(store.root, WRITERS_NODE)
   if (values.length < 2 && text === (values[0]?.[0] ?? '')) return store
-  // The list is in the place of the actor, so that a merge of different lists keeps them all.
+  // The list is stored in the tuple's actor field, so that a merge of different lists keeps all.
   const annotation = text === '' ? emptyNode : leafOf([text, 0, 0, '0'])
   return { ...store, root: withChildren(store.root, [[WRITERS_NODE, annotation]]) }
 }
@@ -52,10 +52,16 @@ export function withWriters(store: DotStore, bylines: readonly string[]): DotSto
 export const withOneList = (store: DotStore): DotStore =>
   childOf(store.root, WRITERS_NODE).values.length < 2 ? store : withWriters(store, [])
 
-/** A release before 0.11.0 replaces values, and leaves their writers in the list. */
+/**
+ * How many more writers the list may name than have a value in the entry. Some must be allowed,
+ * because a release before 0.11.0 replaces values and leaves their writers in the list.
+ */
 const idleWritersMax = 256
 
-/** False if `store` lists its writers as no edit does, and otherwise than `before`. */
+/**
+ * For the validation of a write: true if the list of writers is unchanged since `before`, or has
+ * the form and size that an honest edit gives it.
+ */
 export function hasWellFormedWriters(store: DotStore, before?: DotStore): boolean {
   const annotation = childOf(store.root, WRITERS_NODE)
   if (isSameJson(plainOf(annotation), plainOf(childOf(before?.root ?? emptyNode, WRITERS_NODE))))

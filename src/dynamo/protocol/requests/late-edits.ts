@@ -33,8 +33,9 @@ export const lateEditVerdict: Verdict = {
 }
 
 /**
- * The kind of move that the write in `delta` has missed, if it would revive the entry. No edit can
- * follow a `'closed'` move. For an `'open'` one, {@link verdictAtDestination} decides.
+ * The kind of move that the write in `delta` has missed, if it would revive the entry. A move is
+ * `'closed'` if it took the entry to other users or into another shape, and no edit can follow it.
+ * Any other move is `'open'`, and {@link verdictAtDestination} decides.
  */
 export function moveUndoneBy(
   before: StoredRecord,
@@ -56,8 +57,9 @@ export interface LateEdit extends Pick<CheckedWrite, 'key' | 'client' | 'grants'
 type Read = (key: Uint8Array, done: (record: WholeRecord | undefined) => void) => void
 
 /**
- * Follows the entry's forwarding address, and asks whether the writer may make this edit there. If
- * that cannot be found out, there is no verdict: an entry twice is better than a refused edit.
+ * Follows the entry's forwarding address, and asks whether the writer may make this edit there.
+ * `done` gets a refusal, or `undefined` to let the edit pass. It also passes if the answer cannot
+ * be found out, because a duplicate entry does less harm than a wrongly refused edit.
  */
 export function verdictAtDestination(
   edit: LateEdit,

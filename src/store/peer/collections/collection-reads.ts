@@ -161,7 +161,8 @@ export function collectionReads<Value>(
       next = page.next
       // `'kept'` means that the page comes from this device's cache.
       if (page.from === 'kept') from = 'kept'
-      // A page from the owners is newer than cached pages before it, so they make no whole list.
+      // If the owners answer only after some cached pages, the result mixes an older and a newer
+      // state of the list. It is then not reported as whole.
       const followsCachedPage = page.from !== from
       if (!page.isWhole || followsCachedPage) isWhole = false
       if (options?.limit !== undefined || options?.bytesMax !== undefined) break

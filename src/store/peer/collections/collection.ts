@@ -178,7 +178,10 @@ export class Collections {
     }
   }
 
-  /** `clear` of a collection with a data type. A history records the entries in `before`. */
+  /**
+   * `clear` of a collection with a data type. A collection with a history passes the hook `before`,
+   * to record the entries before they are deleted.
+   */
   clearDataType(
     { list, formats, options: given }: EntryWriting,
     options: ClearCollectionOptions | undefined,
@@ -558,14 +561,19 @@ export class Collections {
     const state = peer.sync({ key }).snapshot()
     if (state === 'saved here' || state === 'waiting for the network') return false
     if (state === 'on the server') return true
-    // The state is that of another call on the key, so the members have to tell. On a full replica
-    // the owner that has answered is this peer itself, so only its own disk counts.
+    // Any other sync state describes another call on this key, and says nothing of the stored
+    // value. So the answer is whether the cluster has a durable member. On a full replica the owner
+    // that has answered is this peer itself, so only its own disk counts.
     const isOwnAnswer = isFullyReplicated(peer.ring())
     return peer.members().some(({ durable, self }) => durable && (self || !isOwnAnswer))
   }
 }
 
-/** The options of a write, with the validator's decision on whether it may be coalesced. */
+/**
+ * Adds the format to a write's options, if the collection has a check. That check may set
+ * `format.isStep`, which tells the outbox not to combine this write with earlier unsent ones. A
+ * model may allow "draft" to "submitted" to "approved", but refuse both steps as one write.
+ */
 function withStepFlag<Options>(options: Options, format: Format<unknown>): Options {
   return format.check ? { ...options, [writeStep]: format } : options
 }

@@ -145,7 +145,7 @@ export class Editor {
     return written
   }
 
-  /** The writer for one edit of an entry. `name` is that of the caller's request id. */
+  /** The writer for one edit of an entry. `name` stands for the caller's request id, if any. */
   writer(key: Key, isPut: boolean, name?: string): Writer {
     return this.#actors.writer(key, this.nowMs, isPut, name)
   }
@@ -341,8 +341,11 @@ export class Editor {
 
 /**
  * Decides whether the running peer reads the owners before it writes (`requests/edit-basis.ts`). An
- * edit of a fresh value gains nothing by waiting. An early one waits only if its shown result can
- * be stored meanwhile, as a *draft*.
+ * edit of a fresh value gains nothing by waiting.
+ *
+ * An early edit is on the screen already, and a reload during the wait must not lose it. So it
+ * waits only if its shown result (`asShown`) can be stored on the device meanwhile, as a *draft*.
+ * Otherwise it is written at once, although its basis may be stale.
  */
 function waitPolicyOf(
   { isPut, isUrgent }: ValueChange<unknown>,

@@ -42,12 +42,12 @@ const KEY_ID = /^[\w.-]{1,32}$/
  * encrypts, and all keys decrypt. Key names, sizes, writers and times stay readable. A value grows
  * by 42 bytes and the key id.
  *
- * A value that does not open is reported as `ERR_DECRYPTION`. Its siblings stay readable, and
- * writes that would replace it are refused. Throws `ERR_OPTIONS` for bad keys.
+ * A value that cannot be decrypted is reported as `ERR_DECRYPTION`, and so is one that was written
+ * without encryption. The entry's other siblings stay readable. A `put`, `update` or `delete` that
+ * would replace such a value is refused, because another member may be able to read it.
  *
- * A value that was written without encryption does not open either. A `put`, `update` or `delete`
- * is refused because another member may be able to read the value. The cipher is XChaCha20-Poly1305
- * from `@noble/ciphers`. Files have an option of their own.
+ * Throws `ERR_OPTIONS` for bad keys. The cipher is XChaCha20-Poly1305 from `@noble/ciphers`. Files
+ * have an option of their own.
  *
  * @example peer.collection('notes', { of: encrypted(record({ title: text() }), [{ id: '2026', key }]) })
  */
@@ -117,7 +117,7 @@ function encryptedFormat<Value>(
       }
     } catch (error) {
       if (entryPath[0] === peer.cluster) throw error
-      // A value that 0.7.0 stored is bound to the link of its time, and not to `firstCluster`.
+      // Release 0.7.0 authenticated the cluster of the invite link in use, and not `firstCluster`.
       return { value: open(keyring, [peer.cluster, ...key], bytes), isOutdated: true }
     }
   }

@@ -99,7 +99,7 @@ export class EntryWrite<Value> {
   #applied: AppliedChange | undefined
   /** The siblings that the draft of a put was computed from. */
   #draftBase: Siblings | undefined
-  /** True for a put that was made to the device's copy (`put-on-copy.ts`). */
+  /** True for a put that was applied to this device's cached copy (`put-on-copy.ts`). */
   #isOnCopy = false
   /** Counts the rounds other than drafts. */
   #rounds = 0
@@ -195,12 +195,15 @@ export class EntryWrite<Value> {
     }
     // `applied` is the optimistic result, if that still holds. Otherwise the change runs now.
     const applied = this.#applied
-    // A round with `standIn` has a cached copy that the leader tab has sent in advance, for the
-    // case that this page closes (`../tabs/carried-updates.ts`). Siblings that have reached the
-    // screen since then stay there.
+    // A round with `standIn` runs while this page is closing. Its siblings are a cached copy that
+    // the leader tab has sent in advance for that case (`../tabs/carried-updates.ts`). Newer
+    // siblings may have reached the screen since, and `beside` keeps them there.
     const beside = standIn && edits.shown(edit.key)?.siblings
     const result = applied ?? this.#apply(others, isKept, beside)
-    // The copy decides only which fields a put states. The rule on expiries is about the owners' value.
+    // A put that names no expiry is refused if the value that it replaces expires, and its
+    // `valueAfter` throws that error. So far it has seen only this device's copy, and Ben may have
+    // added an expiry at the owners. So it is called on the siblings that the copy lacks, only to
+    // let it throw.
     const beyondCopy = this.#isOnCopy ? unseenIn(others, [...result.base, result.own]) : []
     if (beyondCopy.length > 0) change.valueAfter(beyondCopy)
     const value = this.#mergeWithUnseen(result, others)
@@ -210,7 +213,9 @@ export class EntryWrite<Value> {
       applied === undefined || this.#isOnCopy
         ? plan.expiresAtMs
         : this.#mergedExpiryMs(applied, others)
-    // An edit stays concurrent with a move that it has not seen, and so follows the entry.
+    // Ada has moved the entry, and Ben's change was applied to the value from before that move. His
+    // write leaves her move's tombstone out of its context (`seen`), so the two stay siblings. By
+    // that, readers can tell that his edit must be forwarded to the entry's new key.
     const isSeen = ({ dot }: SiblingInfo): boolean => result.base.some(each => each.dot === dot)
     const missedMoves = hasValue(result.base)
       ? others.filter(each => each.isMove && !isSeen(each))

@@ -52,7 +52,10 @@ interface TypedList {
 
 const pathOf = ({ list, id }: Place): EntryPath => [list, id]
 
-/** What the running peer must know of a move, to choose its traces (`departures.ts`). */
+/**
+ * What the running peer must know of a move to write its *traces*: the marked tombstone and the
+ * forwarding address at the source, by which a concurrent edit follows the entry (`departures.ts`).
+ */
 export function routeOf(from: Place, to: Place, hasChange: boolean): MoveRoute {
   const isOfCodec = !('of' in from.options)
   const typeOf = ({ options }: Place): DataType<unknown> => plain((options as TypeOptions).of)
@@ -122,16 +125,21 @@ function ofDataType(
     const leftOut = leftOutVersions(source, base)
     const store = withArrival(joined, { ...paths, namesSource, wallMs: writer.wallMs, leftOut })
     if (occupant !== undefined) return encodeStore(store)
-    // `encodeRetired` also folds the device's old actors into one (`../../crdt/retirement.ts`).
-    // That is done only if the owners have all of the source's writes.
+    // `encodeRetired` also folds the device's old actors into one (`../../crdt/retirement.ts`). An
+    // edit of such an actor that arrived afterwards would be dropped. So, as for any edit, they are
+    // folded only in a value that the owners have.
     return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
   }
   return { ...format, write }
 }
 
 /**
- * Each collection numbers its own versions, so the entry gets that of its destination. An entry that
- * is newer than this program must keep its number, or a newer program would upgrade it again.
+ * Converts a store for its destination. Each collection numbers its own schema versions, so the
+ * entry normally gets the version of the destination.
+ *
+ * An entry that a newer program has upgraded keeps its higher number, or that program would upgrade
+ * it again. Such an entry can only move to a collection that is declared with the source's version
+ * or with the entry's own. Otherwise this throws.
  */
 export function storeFor(store: DotStore, from: TypedList, to: TypedList): DotStore {
   if (collectionOf(from) === collectionOf(to)) return store

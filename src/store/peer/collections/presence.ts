@@ -140,7 +140,7 @@ class Visit {
     this.#notify([])
   }
 
-  /** The same as the visitor's name in the visitor table. */
+  /** This tab's visitor id. It equals the id under which the running peer reports this visitor. */
   get #id(): string {
     return `${this.#dependencies.peer.peerId}/${this.#visitId}`
   }

@@ -1,8 +1,10 @@
 /**
- * A put over a record or a map is an edit of the *copy* that its device has, alone or in a batch.
+ * A put over a record or a map is treated as an edit of the *copy* that its device has cached. That
+ * also holds for a put in a batch.
+ *
  * Ada reads an item, Ben corrects its price, and she puts it back with a tick. Compared with the
- * owners' value, her put would differ in the price too, and revert it. So it is made to her copy,
- * and the result is merged with what the owners have.
+ * owners' value, her put would differ in the price too, and revert it. So the put is applied to her
+ * copy, where only the tick differs, and the result is merged with what the owners have.
  */
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { UpdateRound } from '../../sync/requests/update.ts'
@@ -23,8 +25,8 @@ export function outdatedCopy(
 }
 
 /**
- * The bytes to write for an edit that has made `own` of `base`. The write supersedes all `siblings`,
- * so it must contain those that the edit has not seen.
+ * The bytes to write for an edit that was applied to `base`, with the result `own`. The write
+ * supersedes all `siblings`, so it must contain those that the edit has not seen.
  */
 export function mergedWithUnseen(
   format: Format<unknown>,

@@ -1,6 +1,10 @@
 /**
- * What the repairs of a moved entry have in common (`README.md`): the keys that were read, the write
- * that is planned, and the rule on whose edits a device may forward.
+ * Ada moves an entry while Ben edits it offline, and his edit revives it at the old key. A *repair*
+ * is a background write that *forwards* such an edit to the entry's new key, or deletes the
+ * leftover copy (`README.md`).
+ *
+ * This file has what the repairs of data types and of codecs share: the keys that were read, the
+ * write that is planned, and the rule on whose edits a device may forward.
  */
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import { parseDot } from '../../../dynamo/core/versions/dot.ts'
@@ -30,7 +34,10 @@ export interface RepairWrite {
   readonly expiresAtMs?: number
   /** Only for a delete: where the entry is now. The delete leaves the traces of a move. */
   readonly movesTo?: EntryPath
-  /** True if the key's entry may have missed a move itself, which its tombstone must go on saying. */
+  /**
+   * True if the write must not supersede a move's tombstone at this key. The entry here may itself
+   * have missed a move, and readers find that out by the tombstone.
+   */
   readonly keepsMoveTombstone?: boolean
 }
 
@@ -38,8 +45,10 @@ export interface RepairWrite {
 export type Repair = readonly RepairWrite[]
 
 /**
- * Under access rules, a write goes on only with the rights of its own writer. Otherwise Ben could
- * change an approved expense by editing it where it was, and waiting for an admin to look.
+ * True if this device may forward the edit in `sibling`. A cluster without `authorities` has no
+ * access rules, so anybody may. Under access rules, a repair is judged by the rights of the device
+ * that makes it, and that device must not lend them to another writer. Otherwise Ben could change
+ * an approved expense: he edits it at its old key, and waits for an admin's device to forward that.
  */
 export function mayForward(
   { engineLink }: Pick<BatchDependencies, 'engineLink'>,
@@ -50,9 +59,11 @@ export function mayForward(
   if (engineLink.options.authorities.length === 0) return true
   const isOwn = sibling.writerReplica === engineLink.replicaId
   if (isOwn && engineLink.status().ticket?.role === 'client') return true
-  // A server also writes for its users, so its own writes stay within their collection. So does an
-  // edit that was stored before the move. It has passed the rules for the entry, like one that the
-  // mover had seen.
+  // Two more kinds of edits are forwarded, but only within one collection. The first is a server's
+  // own write, which it may have made for one of its users. The second is anybody's edit that was
+  // stored before the move: its dot has the same actor as the move's tombstone, and a lower
+  // counter. The rules accepted that edit while the entry was still at its source, just like an
+  // edit that the mover had seen.
   const edit = parseDot(sibling.dot)
   const wasStoredFirst = from.siblings.some(({ isMove, dot }) => {
     const { actor, counter } = parseDot(dot)

@@ -29,7 +29,10 @@ export type Outcome = 'reunited' | 'nothing' | 'unknown' | 'refused'
 type Reunite = (paths: readonly EntryPath[]) => Promise<Outcome>
 
 interface Suspect {
-  /** The dots of the writes that have made the entry a suspect. */
+  /**
+   * The dots of the siblings that have made the entry a suspect. It is empty if the sign was found
+   * elsewhere: in the merged value, or by seeing the entry at two places.
+   */
   readonly cause: string
   /** Until then, the same cause starts no further attempt. `Infinity` while attempts go on. */
   quietUntilMs: number
@@ -44,7 +47,10 @@ export class Strays {
   readonly #engineLink: Pick<EngineLink, 'clock' | 'stopped'>
   readonly #reunite: Reunite
   readonly #suspects = new RecentMap<string, Suspect>(editedEntriesMax)
-  /** Where this tab has last seen a moved entry, by the writes that the entry goes back to. */
+  /**
+   * The path, as JSON, at which this tab has last seen each moved entry. The key is the entry's
+   * first place plus the name of one of its past writes, which copies of one entry have in common.
+   */
   readonly #places = new RecentMap<string, string>(4 * editedEntriesMax)
   /** The functions that cancel the timers. */
   readonly #timers = new Set<() => void>()
@@ -82,8 +88,9 @@ export class Strays {
   }
 
   /**
-   * Another place at which this tab has seen the entry, as JSON. If Ada and Ben move it to different
-   * lists, neither copy shows that, and its source has no value that anybody would read.
+   * Returns another place at which this tab has seen the entry, as JSON. Say that Ada and Ben move
+   * one entry to different lists. Each copy looks like the result of an ordinary move, and the
+   * source has only tombstones. The duplicate shows only when one tab reads both copies.
    */
   #otherPlaceOf(path: EntryPath, store: DotStore): string | undefined {
     const arrival = arrivalOf(store)
