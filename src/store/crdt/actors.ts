@@ -98,8 +98,9 @@ export interface Origin {
 }
 
 /**
- * An actor ends long before it can be retired. It also ends after a pause, because a page that has
- * slept may not know of newer actors.
+ * The edit of a retired actor is lost, so a page stops using an actor well before its device could
+ * retire it: once it is not among the device's `newestActors`. A page also stops using it after a
+ * pause, because a page that has slept may not know of newer actors.
  */
 const reuseLimits = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
 
@@ -112,8 +113,9 @@ const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
 interface ActingPeer {
   readonly peerId: string
   /**
-   * True while a write waits that no value of this device contains, and that may be sent again at
-   * any time.
+   * True while the outbox has a refused write. The device's later edits do not contain that write,
+   * and the app may retry it at any time. Its edit would be lost if its actor had been retired by
+   * then, so the device keeps many more actors unretired.
    */
   readonly hasRefused: boolean
 }

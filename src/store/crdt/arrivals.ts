@@ -30,7 +30,11 @@ import { hashOf } from './upgrades.ts'
 /** The two values are told apart by these names, in the place of their actors. */
 const arrivalActor = '>'
 const missedActor = '<'
-/** An edit of a field whose version is forgotten does not follow the entry. */
+/**
+ * The most left-out fields that an arrival lists. A move leaves a field out if the destination's
+ * type lacks it. A field that is not listed counts as edited since the move, so a copy of the entry
+ * that still has this field is not merged into the moved one.
+ */
 const leftOutMax = 32
 
 export interface Arrival {

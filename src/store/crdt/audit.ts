@@ -154,9 +154,11 @@ export function statedFields(
       if (name === REGISTER_NODE)
         return value[TIME] > (latest(earlier.values)?.[TIME] ?? 0) + (isUpgrade ? after.version : 0)
       if (isUpgrade || hasDot(earlier, value)) return false
-      // The dot is new in this node. An old dot can get there without an edit in two ways: a device
-      // folds its own old counts into a sum, or an upgrade that loses gives back what it had
-      // replaced. Any other old dot counts as an edit, because it would outlast a removal.
+      // The dot is new in this node, but the value as a whole may have seen it before. As a rule,
+      // even such an old dot counts as an edit. Otherwise Ben could put one on an element, where it
+      // would keep the element alive after Ada's concurrent removal. There are two exceptions:
+      // - In a counter, a device folds its own old counts into a sum under its bare name, `device`.
+      // - When an upgrade loses to another, the values that it had replaced come back.
       const mayBeOld = name === COUNTER_NODE || upgraders.size > 0
       return !mayBeOld || (value[ACTOR] !== device && !hasSeen(before.seen, value))
     }
@@ -177,7 +179,8 @@ export function statedFields(
       return changesValues(inner, change, allUpgraders)
     })
   const roots: Sides = [after.root, before.root, originalsIn(before)[0]?.root ?? emptyNode]
-  // Whoever may change any field also says that she has changed the entry (`authored.ts`).
+  // An `authored` record has a register at its root that says who has changed it last
+  // (`authored.ts`). Every edit writes that register, so it does not count as a stated field.
   const isAuthorship = (name: string): boolean =>
     name === REGISTER_NODE && type.lastChange !== undefined
   return namesBelow(roots).flatMap(name => {
@@ -198,7 +201,10 @@ const sidesAt = ([after, before, original]: Sides, name: string): Sides => [
   childOf(original, name)
 ]
 
-/** The children that hold values, also those that the write has left out. A removed key is none. */
+/**
+ * The names of the children that are no metadata, before or after the write. So a field that the
+ * write has dropped is included. An element or a key that it has removed is not.
+ */
 function namesBelow([after, before]: Sides): readonly string[] {
   const omitted = [...before.children.keys()].filter(name => !isRemovable(name))
   return [...new Set([...after.children.keys(), ...omitted])].filter(name => !isAnnotation(name))

@@ -23,8 +23,9 @@ export function cancelling([actor, counter, time, amount]: Dotted): Dotted {
 }
 
 /**
- * Re-keys the counts of one counter for another counter. The original actors may also count in the
- * target, and would overwrite the moved counts. Moving them back restores the original actors.
+ * Renames the actors of the counts that move from the counter `from` to the counter `to`. An actor
+ * has only one count in a counter. If Ada's actor also counted in `to`, that count and her moved
+ * one would replace each other. Moving the counts back restores the original names.
  */
 export function moved(counts: readonly Dotted[], from: string, to: string): readonly Dotted[] {
   const mask = crc32(utf8(from)) ^ crc32(utf8(to))
@@ -32,9 +33,10 @@ export function moved(counts: readonly Dotted[], from: string, to: string): read
 }
 
 /**
- * Adds the actors of `counts` to the version vector `seen`, because only a listed start time can be
- * retired. They get the counter 0, which covers no edit, and so removes no element that such an
- * actor has added.
+ * Adds the actors of `counts` to the version vector `seen`. A device finds the actors that it can
+ * garbage-collect by the start times in the names in `seen`, so one name for each start time is
+ * enough. An added actor gets the counter 0. A higher one would claim that this value has seen the
+ * actor's edits, and a merge would take the set elements that it has added for removed.
  */
 export function withActorsListed(
   seen: ReadonlyMap<string, number>,
@@ -51,8 +53,11 @@ export function withActorsListed(
 }
 
 /**
- * Flips bits in the three random bytes that end an actor's name, so the same mask gives the name
- * back. A name without a start time has such bytes only behind a `~`.
+ * Derives an actor's name from another, by XOR of `mask` with the three random bytes that end the
+ * name (four characters of base64). Applying the same mask again gives the first name back.
+ *
+ * Some names have neither a start time nor those bytes, such as an upgrade's. They get the suffix
+ * `~AAAA`, which is three zero bytes. The suffix is dropped whenever its bytes are zero again.
  */
 function derived(actor: string, mask: number): string {
   const zeros = '~AAAA'

@@ -1,19 +1,32 @@
 /**
- * The stored spelling of stamps (`stamps.ts`) and of the list of writers (`writers.ts`). Spelled
- * out, they would add half to a new record of 200 bytes. Encoding shortens them in two ways, and
- * decoding undoes both, so other code knows only the long form.
+ * Compresses the metadata of a CRDT value's registers for storage. Each value of a register has a
+ * *stamp* in the place of its actor (`stamps.ts`). A stamp consists of:
  *
- * - The stamp of a value that an entry is created with repeats itself and the value's time. Only
- *   its three other characters are stored.
- * - A writer's packed id (`bylines.ts`) leaves the list, and rides in the first of her stamps.
+ * - `*`, and a *tag* of four characters that stands for the writer
+ * - five characters that name a *run*, a series of values that one page has written into the
+ *   register
+ * - the schema version in braces, if that is above 1, and the runs that the value has replaced
+ *
+ * A list of writers at the root (`writers.ts`) has a *byline* for each tag, which gives the
+ * writer's peer id, usually *packed* into 40 characters (`bylines.ts`).
+ *
+ * Spelled out, stamps and bylines would add half to a new record of 200 bytes. Encoding shortens
+ * them in two ways, and decoding undoes both, so other code knows only the long form.
+ *
+ * - In a new entry, a stamp's run begins with its tag, and the tag's last two characters follow
+ *   from the value's time. So only three characters are stored: the tag's first two and the run's
+ *   last.
+ * - A writer's packed id is taken out of the list, and stored inside the first of her stamps.
  *
  * | long form | stored | stored with the packed `ID` |
  * | --- | --- | --- |
  * | `*k9TTk9TTZ`, where `TT` follows from the time | `k9Z` | `k9ZID` |
  * | `*Qx3fk9ZbA7hTq0`, where the tag `Qx3f` follows from the id | the same | `&IDk9ZbA7hTq0` |
  *
- * A stored stamp never needs another one to say what its value has replaced, because a page of
- * 0.10.0 may overwrite any field. If that field had Ada's id, her other values lose only their writer.
+ * Each stored stamp must say by itself what its value has replaced, because a page of 0.10.0 may
+ * overwrite any field, and the stamp with it. Only the writer's id is shared between stamps. If the
+ * overwritten stamp held Ada's id, her other values merge as before, but no longer name their
+ * writer.
  *
  * Stamps inside a map keep the long form. A map's snapshots (`snapshots.ts`) quote them, and a page
  * of 0.10.0 compares those quotes with what is stored.
@@ -39,7 +52,8 @@ export const twoDigitsOf = (number: number): string =>
 
 /**
  * The tag of the values that an entry is created with: two `digits` that the page chooses, and two
- * from the time. The modulus is prime, because some browsers round their clocks.
+ * from the time. Some browsers round their clocks, so that all times are multiples of one step.
+ * With a prime modulus, such times still give every remainder.
  */
 export const creationTag = (digits: string, timeMs: number): string =>
   digits + twoDigitsOf(timeMs % 4093)

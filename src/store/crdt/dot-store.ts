@@ -57,8 +57,9 @@ export interface DotStore {
   /** The highest schema version among its writers. */
   readonly version: number
   /**
-   * The last counter of each actor. For a device, it is the time up to which its actors are
-   * retired.
+   * The version vector: the last counter of each actor. A device's bare name maps to a time
+   * instead. All actors that the device began up to that time count as seen, and are *retired*
+   * (`retirement.ts`).
    */
   readonly seen: ReadonlyMap<string, number>
   readonly root: DotNode

@@ -1,13 +1,15 @@
 /**
- * A compact deduplication set inside a CRDT value, so that a retried edit counts once. The value
- * keeps a full record of only its latest requests (`attempts.ts`). Of thousands of older ones it
- * keeps a *fingerprint*, a short hash of the request's name. That recognises a repeated edit, but
- * cannot undo one.
+ * A compact deduplication set inside a CRDT value, so that a retried edit counts once. For its
+ * latest requests, the value records what each added to its counters (`attempts.ts`), so a merge
+ * can subtract a request that ran twice. Of thousands of older requests it keeps only a
+ * *fingerprint*, a short hash of the request's name. That is enough for a retry to see that it has
+ * nothing to do, but not to subtract a duplicate afterwards.
  *
- * Fingerprints are stored in *blocks*. A block is a tuple of a name made of its content, the times
- * of its first and its last edit, and its fingerprints as one JSON string. Merging two values takes
- * the union of their blocks. The next edit then drops the duplicate fingerprints, and the oldest
- * ones.
+ * Fingerprints are stored in *blocks*. A block takes the form of any value in the CRDT's tree, a
+ * tuple of four fields: `[name, fromMs, untilMs, json]`. The name is a checksum of the block's
+ * fingerprints, the times are those of its first and its last edit, and the JSON is one string of
+ * all its fingerprints. Merging two values takes the union of their blocks. The next edit then
+ * drops the duplicate fingerprints, and the oldest ones.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'

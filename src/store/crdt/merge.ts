@@ -45,7 +45,10 @@ import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.
 interface Side {
   readonly node: DotNode
   readonly seen: ReadonlyMap<string, number>
-  /** An element or entry that this covers, and that the side lacks, was removed by the side. */
+  /**
+   * A version vector. If it covers the dot of an element or an entry, and this side lacks that dot,
+   * then this side has removed it. It equals `seen`, except inside a map's entry (`removals.ts`).
+   */
   readonly removed: ReadonlyMap<string, number>
 }
 
@@ -190,8 +193,9 @@ function mergedValues(
 ): readonly Dotted[] {
   if (name === COUNTER_NODE) return lastCounts(sides.flatMap(({ node }) => node.values))
   if (name !== REGISTER_NODE) return survivors(sides, () => false)
-  // Inside a map, an unstamped value has a dot. What an upgrade has replaced stays, since that
-  // upgrade may yet lose to another.
+  // Inside a map, a register's value without a stamp has a dot. A side has replaced such a value if
+  // its `removed` covers the dot, and it has a value that is at least as late. An upgrade's value
+  // does not count here: that upgrade may yet lose to another, and then the old value is needed.
   const hasReplaced = ({ node, removed }: Side, value: Dotted): boolean =>
     value[ACTOR] !== '' &&
     hasSeen(removed, value) &&
@@ -205,7 +209,8 @@ function survivors(
   drops: (side: Side, value: Dotted) => boolean
 ): readonly Dotted[] {
   const all = new Set(sides.flatMap(({ node }) => node.values))
-  // `hasDot` is a linear search, and an annotation can have a value for each of thousands of visits.
+  // `drops` is tested first, because `hasDot` is a linear search, and an annotation can have
+  // thousands of values.
   const remaining = [...all].filter(
     value => !sides.some(side => drops(side, value) && !hasDot(side.node, value))
   )

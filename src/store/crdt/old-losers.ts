@@ -14,9 +14,10 @@ interface OldLosers<Value> {
   /** Shows a loser as `upgrade` would have converted it. */
   readonly converter: (store: DotStore) => Convert
   /**
-   * `value`, with the fields that `upgrade` would have filled from a chosen loser. Say that 3 euros
-   * have won over 2, and became 300 cents. If Ada now chooses the 2, the cents are 200, unless
-   * somebody has edited them.
+   * Returns `value` with the other fields that `upgrade` would have filled from a chosen loser. Say
+   * that `upgrade` fills a new field `cents` from `euros`. There, 3 has won over 2, so `cents` is
+   * 300. If Ada ends the conflict by choosing the 2, `cents` becomes 200, unless somebody has
+   * edited it. `endings` are the conflicts that her write ends.
    */
   readonly withOldChoice: (store: DotStore, endings: readonly Ending[], value: Value) => Value
 }
@@ -26,7 +27,10 @@ export function oldLosersOf<Value>(
   version: number,
   upgrade: ((value: Value, version: number) => Value) | undefined
 ): OldLosers<Value> {
-  /** What `upgrade` makes of the entry's original after `change`, if it can take that. */
+  /**
+   * What `upgrade` makes of the entry's original after `change`. It is `undefined` if that throws,
+   * or if the entry is of a newer version than this program.
+   */
   const upgraded = (store: DotStore, from: number, change: (old: Value) => Value): unknown => {
     if (store.version > version) return undefined
     const original = originalsIn(store).find(each => each.version === from) ?? store

@@ -44,7 +44,11 @@ const leftOut: ReadonlySet<string> = new Set([
 const hashOf = (value: Dotted): string =>
   toBase64Url(sha256(utf8(sortedJson(parsed(value[JSON_TEXT])))).subarray(0, 9))
 
-/** JSON breaks a tie of times, so the winner's mark sorts after that of a loser. */
+/**
+ * The *mark* that replaces a value's JSON in an outline: 1 for the register's winner or 0 for a
+ * loser, and then the hash. Values with equal times are ordered by their JSON, so that digit keeps
+ * the winner winning.
+ */
 const markOf = (isWinner: boolean, hash: string): string => `"${Number(isWinner)}${hash}"`
 
 const withJson = (value: Dotted, json: string): Dotted => [
@@ -68,8 +72,9 @@ export function outlineOf(store: DotStore): DotStore {
  * The store of an outline, as far as an edit needs it. `current` is the root of the stored entry,
  * and `sent` that of a new entry with the client's value.
  *
- * A value that is in neither has been replaced, and the client changes it too. The stored winner
- * stands in for it, under the old stamp. So the client's value is concurrent with that winner.
+ * A hash may be found in neither. Ada has read "Milk" and sends "Soy milk", while Ben has replaced
+ * it with "Oat milk". Then the text "Oat milk" stands in for "Milk", under the causal metadata of
+ * "Milk". So Ada's edit replaces only what she has read, and is concurrent with Ben's.
  */
 export function filledOutline(outline: DotStore, current: DotNode, sent: DotNode): DotStore {
   const fill = (node: DotNode, stored: DotNode, given: DotNode): DotNode =>

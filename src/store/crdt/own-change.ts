@@ -1,7 +1,9 @@
 /**
- * The delta that a device has made itself to a CRDT value. A write carries the whole value, with
- * the edits of all others. Its *own change* names the leaves that are the writer's doing, so that
- * they can be rebased onto another value (`store-rebase.ts`). Neither step needs the app's types.
+ * Finds the delta that a device has made itself to a CRDT value. A write carries the whole value,
+ * with the edits of all others. If the server rejects the write because of those, the outbox
+ * rebases only the device's *own change* onto the server's value (`store-rebase.ts`). The own
+ * change names the leaves of the value's tree that this device has changed. Neither finding it nor
+ * rebasing it needs the app's types.
  *
  * What a schema upgrade has written, under the actors called `upgraders`, is no edit of a user
  * (`upgrades.ts`).
@@ -36,9 +38,14 @@ export interface OwnChange {
   /** True if the device has given the entry another expiry. */
   readonly setsExpiry: boolean
   /**
-   * By the path of each changed leaf, oldest first. A register has the value that the device wrote.
-   * An element or a key has the dots of others that the device removed with it. A counter has the
-   * counts of others that the device moved into it (`carried-counts.ts`).
+   * The changed leaves by their paths, the oldest change first. What is listed for a leaf depends
+   * on its kind:
+   *
+   * - For a register, the value that the device wrote.
+   * - For an element or a key, the dots of other devices that went when this device removed it. The
+   *   list is empty if the device added or edited it.
+   * - For a counter, the counts of other devices that this device carried into it, as in a move or
+   *   an undo (`carried-counts.ts`).
    */
   readonly leaves: ReadonlyMap<string, readonly Dotted[]>
 }
@@ -104,8 +111,14 @@ export function changedLeaves(
 
 /**
  * Returns the values that a user has written into the register, or `undefined` if it is unchanged.
- * Outside maps, such a value has a stamp or the empty actor, and only a value of an upgrade has a
- * real one. A value that loses to a concurrent one in `base` is a change too, and so is a dismissal.
+ *
+ * The actor field tells a user's value from an upgrade's. Outside maps, a user's value has either
+ * an empty text there, or a *stamp*, which says what the value has replaced (`stamps.ts`). Only an
+ * upgrade's value has an actor's name.
+ *
+ * The function compares all concurrent values, and not only the winner that readers see. So Ada has
+ * changed the register also if her value loses to Ben's concurrent one in `base`, or if she has
+ * kept the winner and only dismissed a losing value.
  */
 function changedRegister(base: DotNode, written: DotNode): readonly Dotted[] | undefined {
   const after = latest(written.values)
@@ -120,9 +133,13 @@ function changedRegister(base: DotNode, written: DotNode): readonly Dotted[] | u
 }
 
 /**
- * True if `theirs` reads as the value to which this change was made. The leaves of the change cannot
- * be compared, since their old content is gone. Nor do times tell, because a stored undo of 0.7.0
- * has given every register a later one.
+ * True if `theirs`, the owners' value, has the content that the device saw before it made `change`
+ * and wrote `written`. The outbox asks this after a delete, to tell an entry that was put back
+ * unchanged from another entry under the same id.
+ *
+ * The leaves that `change` names are skipped, because `written` has lost their old content. All
+ * others are compared by content. The times of registers would mislead: when release 0.7.0 undid a
+ * delete, it gave every register a later time.
  */
 export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotStore): boolean {
   const isSame = (own: DotNode, other: DotNode, parent: string): boolean =>

@@ -40,8 +40,8 @@ import {
 type Upgraders = Edit['upgraders']
 
 /**
- * The dot with which an edit keeps an entry alive. Its time is 1 if release 0.1.0, which recorded
- * no removals, has ever edited it.
+ * The dot with which an edit keeps a map's entry alive. Its time field serves as a flag: it is 1 if
+ * release 0.1.0, which recorded no removals, has ever edited the entry, and otherwise 0.
  */
 export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit): Dotted {
   return [actor, counter, hasAllRemovalAnnotations(entry, upgraders) ? 0 : 1, '0']
@@ -112,8 +112,8 @@ export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
 }
 
 /**
- * The version of the entry at the time when an upgrade's work was removed from this child of
- * `node`; otherwise 0.
+ * The schema version that the whole value had when a user removed an upgrade's work from the child
+ * `name` of `node`. It is 0 if there was no such removal.
  */
 export function removedAtVersion(node: DotNode, name: string): number {
   return childOf(node, `!${name}`).values[0]?.[TIME] ?? 0

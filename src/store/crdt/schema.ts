@@ -1,6 +1,7 @@
 /**
- * Validation by a synchronous Standard Schema: values are merged and read without waiting. Its
- * output is not used: a schema that strips unknown fields would drop a newer client's data.
+ * Validates a collection's values by the app's Standard Schema, such as one of Zod. The schema must
+ * be synchronous, because values are merged and read without waiting. Only its issues are used, and
+ * not its output: a schema that strips unknown fields would drop a newer client's data.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -8,12 +9,19 @@ import type { Item } from '../api/collections.ts'
 import type { DataType } from '../api/data-types.ts'
 import { newIssueOf, type Issue } from './added-issues.ts'
 
-/** A model's schema is `isAdvisory` for its collection, whose `check` judges the writes by it. */
+/**
+ * A schema with `isAdvisory` reports issues on reads, but `validated` refuses no write for it. The
+ * app framework sets that flag, because it validates writes itself, in the collection's `check`.
+ */
 export type Schema = StandardSchemaV1 & { readonly isAdvisory?: true }
 
 /** What Zod, Valibot and ArkType add to the standard's fields. */
 type VendorFields = Partial<Record<'code' | 'kind' | 'values' | 'options', unknown>>
 
+/**
+ * Matches the codes of issues in which a value has the right type, but breaks a bound or a pattern.
+ * Such an issue is `isOfType`. So is that of a *refinement*, a rule that is a function of the app.
+ */
 const codeOfBound = /^(too_|invalid_format|not_multiple|min|max|exactLength|pattern|divisor)/
 
 function issueOf(issue: StandardSchemaV1.Issue & VendorFields): Issue {
@@ -61,7 +69,10 @@ export function issuesOf(
 const issuesMax = 100
 const stepLengthMax = 256
 
-/** The `issues` of an entry with this value. A refinement that throws for it hides no entry either. */
+/**
+ * The `issues` that a read reports with this value. If the schema throws, that is reported as an
+ * issue too, so that the entry can still be read.
+ */
 export function shownIssues(
   schema: StandardSchemaV1 | undefined,
   value: unknown
@@ -90,7 +101,10 @@ export function schemaError(
   )
 }
 
-/** Returns a value to be written, unless it has a fault that the value `before` it lacks. */
+/**
+ * Returns `value`, or throws if it has a schema issue that the entry's value `before` the write
+ * lacks. So a user can still edit an entry that is older than its schema, and breaks it.
+ */
 export function validated<Value>(
   schema: Schema | undefined,
   value: Value,

@@ -1,6 +1,11 @@
 /**
- * Rebases a device's own change (`own-change.ts`) onto another value of the entry. It is the usual
- * merge, restricted to the leaves that the device has changed.
+ * Rebases a device's own change (`own-change.ts`) onto another value of the entry. The outbox does
+ * that when the server rejects a write. A write carries the whole value, with the edits of others.
+ * If the server has lost Ada's price in a restore, Ben's write brings it along, and is rejected
+ * because he may not set prices. The rebase applies only Ben's own edits to the server's value.
+ *
+ * It is the usual merge, restricted to the leaves that the device has changed. `written` is the
+ * value of the rejected write, and `onto` or `theirs` is the server's.
  *
  * The edits keep their dots. Suppose that Ben's count arrives by his rebased write, and again
  * inside Ada's value. Both have it under one dot, so the merge counts it once. And the result
@@ -52,16 +57,19 @@ export interface Rebase {
   readonly written: DotStore
   readonly change: OwnChange
   /**
-   * A `put` gives new dots also to the elements and keys that it leaves as they were. Those dots must
-   * stay if another device may have them: its value would remove the old dot, this value would remove
-   * the new one, and the element would be gone.
+   * A `put` *restates* the elements and keys that it leaves as they were: it replaces their dots
+   * with new ones. If this is true, the rebased value takes those new dots too. It must if another
+   * device may have the original write. That device has dropped an element's old dot, and a rebased
+   * value that lacked the new dot would count as having removed it. Their merge would lose the
+   * element.
    */
   readonly keepsRestated: boolean
 }
 
 /**
- * Returns `onto` with the change applied, or `undefined` if that needs lost counts of others, or
- * the app's `upgrade`.
+ * Returns `onto` with the change applied. Returns `undefined` if the change makes sense only with
+ * counts of others that `onto` lacks (`isOverdrawn`), or if applying it would take the app's
+ * `upgrade` function, which is not available here.
  */
 export function rebasedStore(rebase: Rebase, onto: DotStore | undefined): DotStore | undefined {
   const { written } = rebase
@@ -78,9 +86,11 @@ export function rebasedStore(rebase: Rebase, onto: DotStore | undefined): DotSto
     newer.root.children.has(UPGRADES_NODE) || newer.root.children.has(ORIGINAL_NODE)
   if (onto.version === version || !wasUpgraded)
     return withChange(rebase, { ...onto, version: newer.version })
-  // The versions differ, after an upgrade. The change is applied at the write's own version:
-  // either `onto` is raised to it, or the original of that version is taken out of `onto`. That is
-  // enough, because readers upgrade an entry again when its original has changed (`originals.ts`).
+  // The versions differ, and the newer value was upgraded. The change is applied at the write's own
+  // version. If the write is newer, `onto` gets the write's version number, with its unconverted
+  // state as its original. If `onto` is newer, the change is applied to its original of the write's
+  // version. Nothing is converted here: readers upgrade an entry again when its original has
+  // changed (`originals.ts`).
   if (newer === written) {
     const raised = withOriginal({ ...onto, version }, onto)
     const isUpgradable =

@@ -259,7 +259,8 @@ function isEqual({ type, node: old }: Source, node: DotNode): boolean {
 function amendmentOf(source: Source, { place }: Part): Amendment {
   return {
     place,
-    // Otherwise a new page would upgrade the entry a second time.
+    // A whole entry keeps the newer schema version of its source. Under this page's older version,
+    // a newer page would upgrade it a second time.
     version: place.names.length === 0 ? source.version : undefined,
     change: (node, edit, carried) =>
       isEqual(source, node)
@@ -294,7 +295,9 @@ function inside({ old, from, to, edit, carried }: Copying, name: string): Copyin
   }
 }
 
-/** The node with all that `type` cannot read of the old one. What the node has already stays. */
+/**
+ * Adds to `node` whatever the old node has that `type` cannot read. What `node` has already stays.
+ */
 function withUnknownFields(type: Type, node: DotNode, copying: Copying): DotNode {
   const { old, edit } = copying
   if (type.typeAt === undefined) return withHiddenValue(type, node, copying)

@@ -17,6 +17,7 @@ export class Amending {
     if (known !== undefined) return void known.push(amendment)
     const amendments = [amendment]
     this.#collected.set(entry, amendments)
+    // The write begins in a microtask, so that further amendments of this entry can join it.
     const writing = Promise.resolve()
       .then(async () => {
         this.#collected.delete(entry)

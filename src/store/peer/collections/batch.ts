@@ -249,7 +249,14 @@ class CollectedBatch {
     return write?.value !== undefined || mayExist ? write : undefined
   }
 
-  /** The round has a copy only if the key's first step is a put (`put-on-copy.ts`). */
+  /**
+   * Runs the steps of a key. `round` is what the running peer has read for that key. If the first
+   * step is a put, the round may also have the device's own `copy` of the entry.
+   *
+   * If that copy is outdated, the steps run on it all the same, and their result is merged with the
+   * owners' siblings (`put-on-copy.ts`). Otherwise Ada's put would revert a field that Ben has
+   * changed since she read the entry.
+   */
   #writeOf(keySteps: KeySteps, round: UpdateRound): PlannedWrite | undefined {
     const format = keySteps.steps[0]?.format
     const copy = format && outdatedCopy(format, round)
@@ -279,7 +286,8 @@ class CollectedBatch {
       if (recordOfDelete !== undefined) this.recordsOfDeletes.push(recordOfDelete)
       const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(current)
       write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
-      // A rebase keeps only this device's own edits, and a moved entry must arrive whole.
+      // With a `base`, the outbox can rebase a rejected write, which keeps only this device's own
+      // edits. A moved entry must arrive whole, so its write gets no `base`.
       if (step.isMove) write = { ...write, base: undefined }
       if (step.spares)
         write = { ...write, seen: leavingOut(plan.seen, siblings.filter(step.spares)) }

@@ -1,7 +1,12 @@
 /**
- * Plans the repair of a codec's value that has missed a move (`README.md`). Such a value cannot be
- * merged by its history. So Ben's edit becomes a sibling of the moved value, as it would have become
- * a sibling of any concurrent write, and the application's `merge` gets both.
+ * Plans the repair of a codec's value that has missed a move (`README.md`). Ada moves an entry,
+ * while Ben edits it offline under its old key. A codec's value has no CRDT state by which to merge
+ * the two. So Ben's edit becomes a sibling of the moved value, as it would have become a sibling of
+ * any concurrent write, and the application's `merge` gets both.
+ *
+ * A *site* is a key at which the entry may be, with its siblings. `reunion.ts` finds the sites by
+ * the forwarding addresses that moves leave behind. The *home* is the site that has the moved
+ * value.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -37,7 +42,10 @@ export function codecRepairOf(
 
 const timeOf = ({ hybridTime }: SiblingInfo): number => hybridTime
 
-/** Deletes `edit` at its site, and writes it beside the values at `home`, unless they cover it. */
+/**
+ * Deletes `edit` at its site, and writes it beside the values at `home`. The delete is enough if
+ * `home` has an equal value already, or one that wins over the edit.
+ */
 function forwarded(
   dependencies: BatchDependencies,
   edit: SiblingInfo,

@@ -1,15 +1,22 @@
 /**
- * Plans the repairs that bring the replicas of a moved entry of a data type together (`README.md`).
- * The entry's *home* is its replica with the latest move, and any other is a *stray*. There are
- * four repairs:
+ * Plans the repairs that make a moved entry of a data type one again (`README.md`). Ada moves an
+ * entry, while Ben edits it offline under its old key. His edit wins over her delete, so the entry
+ * is under both keys.
+ *
+ * `reunion.ts` reads the *sites*, the keys at which the entry may be, and writes what this file
+ * plans. Here, a *replica* is the entry's state at one site, and not a peer's copy. The entry's
+ * *home* is its replica with the latest move, and any other is a *stray*. There are four repairs:
  *
  * - A stray is merged into its home.
  * - A stray that its home contains is deleted.
- * - If the home's type has no room for an edit of a stray, the entry moves back to that stray.
+ * - If a stray has an edit of a field that the home's type lacks, the entry moves back to that
+ *   stray.
  * - An entry that has moved onto another entry's id moves back to its source.
  *
- * A repair supersedes only what it has read, and deletes only what the owners have under a later
- * move. So any number of devices may repair at once, and stop after any write.
+ * A repair supersedes only the siblings that it has read. It deletes a stray only once the owners
+ * have a home that contains it. All devices order the moves alike, so two of them never delete two
+ * replicas in favour of each other. So any number of devices may repair at once, and stop after any
+ * write.
  */
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -171,9 +178,12 @@ function replicasAt(site: TypedSite): readonly Replica[] {
 }
 
 /**
- * False for a value with no sign of a move. Say that Dan books table 7 after Cara's booking has
- * moved away, and a late edit of hers arrives there. The next edit merges the two bookings, and
- * Dan's must not follow Cara's.
+ * True if the replica shows a sign of a move: its state records a move or a missed one, or its key
+ * has further siblings, such as a move's tombstone.
+ *
+ * A common history with the home is not enough. Cara's booking moves away from table 7, and Dan
+ * books that table. A late edit of hers arrives there, and the next edit merges it with his
+ * booking. Dan's booking then shares history with Cara's, but must not be sent after it.
  */
 function mayHaveMissedMove({ site, siblings, store }: Replica): boolean {
   const hasTrace = (missedMoveMsOf(store) ?? arrivalOf(store)) !== undefined

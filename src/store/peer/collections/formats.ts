@@ -193,7 +193,8 @@ export function dataTypeFormat<Value>(
     const stores = storesOf(siblings)
     if (stores.length === 0) return undefined
     const store = withOneList(mergeStores(stores))
-    // The write of this merge will supersede the tombstone of a move, so the store takes its note.
+    // A write of this merge will supersede the tombstone of a move. Readers must still know that
+    // the entry may belong elsewhere, so the store itself records the time of that move.
     const move = siblings.find(({ isMove }) => isMove)
     return move && areOneEntry(stores) ? withMissedMove(store, Math.floor(move.wallTimeMs)) : store
   }
@@ -255,8 +256,9 @@ export function dataTypeFormat<Value>(
     }
   }
   /**
-   * With `upgrade`, an entry notes the fields that this reads. It also notes its *original*, the older
-   * version that it was upgraded from, and a new entry that it has none.
+   * Adds what other versions of the app must know about `upgrade`. An entry of this version lists
+   * the fields that `upgrade` reads, so that an old app refuses to edit them. A new entry also
+   * records that it has no *original*, the older state that an upgraded entry keeps.
    */
   const withUpgradeNoted = (written: DotStore, isNew: boolean): DotStore => {
     if (upgrade === undefined) return written
@@ -425,7 +427,9 @@ export function jsonCopy<Value>(value: Value): Value {
 export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Format<Value> {
   const { merge, schema, checkMerge = isDevelopment() } = options
   const codec = plain(options.codec)
-  // Here the schema also does the job of `of`: no `merge` and no screen gets a value of another type.
+  // A codec has no data type that guarantees the shape of a value, so the schema does that. A value
+  // of the wrong type is unreadable, and reaches neither `merge` nor the screen. A value that only
+  // breaks a bound or a refinement (`isOfType`) is read, and its issues are reported.
   const decode = (bytes: Uint8Array): Value => {
     const value = codec.decode(bytes)
     const issues = issuesOf(schema, value)

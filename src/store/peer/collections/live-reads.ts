@@ -33,8 +33,9 @@ export function liveValue<State extends Known, Row, Fault>(
     const show = (projected: Projected<Row, Fault>): void => {
       const { isKnown, isUnavailable, rows } = projected
       const now = value.snapshot()
-      // While a read is on its way there are only this tab's edits. They replace neither an earlier
-      // read nor a refusal.
+      // Until the first read arrives, `rows` has only this tab's own edits. Those must replace
+      // neither the result of an earlier read nor a refusal. And without any edit, there is nothing
+      // new to show.
       const keepsCurrentState =
         now.isKnown || now.error?.code === 'ERR_FORBIDDEN' || (now === unknown && rows.length === 0)
       if (projected === shown || (!isKnown && !isUnavailable && keepsCurrentState)) return

@@ -119,8 +119,10 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   }
 
   // A batch computes its writes in this order, so `takeFromSource` sets `departure` before
-  // `arrival` reads it. Both wait for a connection that is on its way, unless the screen is up to
-  // date. Offline, a destination that was never read counts as free.
+  // `arrival` reads it. The wait policies say how the two keys are read. If the screen shows an
+  // up-to-date source, the owners are not asked for it. Otherwise its read waits for a device that
+  // is still connecting. So does the read of the destination, but with `drafted`, a destination
+  // that stays unknown counts as free, so that the move also works offline.
   const shown = edits.shown(from.key)
   const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
   const route = routeOf(from, to, change !== unchanged)

@@ -1,9 +1,13 @@
 /**
- * Reads and edits an entry of a data type for a client that remembers only its *outline*
- * (`crdt/outline.ts`). The edit is made to the state that the client has read, and then merged like
- * that of a device that was offline.
+ * Reads and edits an entry of a data type on behalf of a client that keeps no CRDT state, such as
+ * an HTTP client. With each read, the client gets an *outline*: the entry's CRDT state, its
+ * *store*, with a short hash in place of each register's value (`crdt/outline.ts`). The client
+ * sends the outline back with its new value. This file rebuilds the state that the client has read,
+ * and makes the edit to that state. The result is merged like the edit of a device that was
+ * offline.
  *
- * It needs only public calls: it opens the list with a codec whose values are the decrypted siblings.
+ * It needs only public calls: it opens the entry's list with a codec that hands over the decrypted
+ * siblings themselves as the entry's value.
  */
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
@@ -35,7 +39,11 @@ import { dataTypeFormat, isEncrypted, jsonCopy, plain, type Format } from './for
 type Options = DataTypeCollectionOptions<unknown>
 type Siblings = readonly SiblingInfo[]
 
-/** In place of a longer outline, a client gets a digest of the store. */
+/**
+ * In place of a longer outline, a client gets a digest of the store, which begins with
+ * `digestMark`. No state can be rebuilt from a digest, so it serves only while the entry is
+ * unchanged.
+ */
 const outlineLengthMax = 5500
 const digestMark = '#'
 const actorsOfPeers = new WeakMap<Peer, Actors>()
@@ -75,10 +83,11 @@ export class OutlinedEntry {
   }
 
   /**
-   * Gives the outlined state this value. Calls with one `request` name count once. Resolves with the
-   * outline of what the client knows afterwards, which lacks what others have written meanwhile.
+   * Writes the value `given` as an edit of the state that `outline` describes. Calls with the same
+   * `request` name count once. Resolves with the outline of the edited state, for the client's next
+   * put. That outline lacks what others have written meanwhile, since the client has not seen it.
    *
-   * @throws `ERR_CONFLICT` if that state cannot be made again
+   * @throws `ERR_CONFLICT` if the state that the client has read cannot be rebuilt
    */
   async put(
     outline: string,
@@ -93,17 +102,24 @@ export class OutlinedEntry {
     const name = plain(this.#options.of).needsDots ? request : undefined
     const edited = (base: Siblings, actors: Actors): SiblingInfo =>
       siblingOf(format.write(base, value, actors.writer([list, this.#id], Date.now(), false, name)))
+    // The state that the client knows after this put.
     let known: Siblings = []
     const change = (stored: Siblings = []): Siblings => {
       if (format.contains(stored, request)) {
-        // What the first attempt's client knew is lost, unless nobody else has written.
+        // This is a retry, and the first attempt is stored. The state that it produced was not kept
+        // apart from the writes of others. The stored state can stand in for it if it reads as the
+        // client's value and has no conflicts. Otherwise the client gets an outline that fits no
+        // state, and must read again before its next put.
         const read = format.read(stored)
         known = read.conflicts === undefined && isSameJson(read.value, value) ? stored : []
         return stored
       }
       if (stored.length > 0 && outline === this.#outlineOf(stored))
         return (known = [edited(stored, sharedActorsOf(peer))])
-      // An actor must not go on from an outdated state, in which it may not be retired yet.
+      // The entry has changed since the client's read, so the edit gets a new actor. An earlier
+      // actor of this peer may still look usable in the old state, although the stored entry has
+      // *retired* it, which means folded its counts into a sum. The merge would drop that actor's
+      // edit.
       known = [edited([this.#baseOf(outline, stored, value)], newActors(peer))]
       return [...stored, ...known]
     }
@@ -116,7 +132,7 @@ export class OutlinedEntry {
     if (outline !== this.outline(stored)) throw outdated('has changed since it was read')
   }
 
-  /** Without a value it is the bare mark, which fits no state. */
+  /** If the siblings have no value, the result is `digestMark` alone, with which a put fails. */
   #outlineOf(siblings: Siblings): string {
     const store = this.#format.store?.(siblings)
     if (store === undefined) return digestMark
@@ -124,6 +140,7 @@ export class OutlinedEntry {
     return text.length > outlineLengthMax ? digestOf(store) : text
   }
 
+  /** Rebuilds the state that the client has read from its outline `text`, as a sibling. */
   #baseOf(text: string, stored: Siblings, value: unknown): SiblingInfo {
     if (text.startsWith(digestMark)) throw outdated('has changed, and this context cannot say how')
     const { of, version = 1 } = this.#options

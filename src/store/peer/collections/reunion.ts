@@ -1,7 +1,10 @@
 /**
- * Makes one entry again of a moved entry and the edits that have missed its move (`README.md`). It
- * reads all keys that forwarding addresses lead to, makes one repair, and begins again, until no
- * repair is left. `data-type-repairs.ts` and `codec-repairs.ts` plan the repairs.
+ * Reunites a moved entry with the edits that have missed its move (`README.md`). Ada moves an
+ * entry, while Ben edits it offline under its old key, so it ends up under both keys.
+ *
+ * A move leaves a *forwarding address*, a stored note of where the entry has gone. This file reads
+ * all keys that those addresses lead to, makes one repair, and begins again, until no repair is
+ * left. `data-type-repairs.ts` and `codec-repairs.ts` plan the repairs.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { addressListOf, placesIn, type EntryPath } from '../../../dynamo/core/move-traces.ts'
@@ -121,6 +124,8 @@ export class Reunion {
           isOutOfDate ||= siblings.filter(isReplaced).length < replaces.length
           return isOutOfDate ? 'unchanged' : value
         },
+        // The write supersedes only the values that the repair names. It also supersedes all
+        // tombstones, except that of a move if the repair asks to keep it.
         spares: each =>
           each.value === undefined ? !!keepsMoveTombstone && !!each.isMove : !isReplaced(each)
       }
