@@ -46,9 +46,15 @@ export interface Writer {
   readonly peerId?: string
   /** The prefix of the names of this device's actors. */
   readonly device: string
-  /** How many actors of this device the value must keep apart (`retirement.ts`). */
+  /**
+   * How many of this device's newest actors are not retired, and so keep counts of their own
+   * (`retirement.ts`).
+   */
   readonly actorsMax: number
-  /** True with full replication, where actors are retired only to keep a value writeable. */
+  /**
+   * True with full replication. Actors are then retired only once a value is so large that it might
+   * outgrow the limit on values.
+   */
   readonly retiresLate: boolean
   readonly wallMs: number
   /** Tells this edit from the others of its page, however often it is computed. */
@@ -59,7 +65,10 @@ export interface Writer {
   readonly resolution?: Resolution | undefined
   /** Stamps a register's value (`stamps.ts`), in an entry of this schema version, or a new one. */
   readonly stamp?: (value: NewValue, version: number, isNewEntry: boolean) => Dotted
-  /** The bylines of the stamps that this edit has made (`bylines.ts`). */
+  /**
+   * A stamp names its writer by a short tag, and a *byline* gives the peer id for a tag
+   * (`bylines.ts`). These are the bylines for the stamps that this edit has made.
+   */
   readonly bylines?: ReadonlySet<string>
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined

@@ -4,8 +4,10 @@
  * of an old app arrives (`originals.ts`).
  *
  * An upgrade converts a counter by adding to its old counts: it turns 3 kg into 3,000 g by adding
- * 2,997 under an actor of its own, an *upgrader*. That is right only if the original has exactly
- * the old counts that the current value has.
+ * 2,997 under an actor of its own, an *upgrader*. That amount is computed from the original, but it
+ * is added to the old counts of the *current value*, which is the upgraded entry. So both must have
+ * the same old counts. If the original had 0 kg where the current value has 3, the upgrade would
+ * add nothing, and the user would see 3 g.
  *
  * Each sibling has an original, and a merge combines them. In a map, that merged original may have
  * other counts than the current value, because it knows nothing of edits after the upgrade. Say
@@ -114,7 +116,10 @@ export function aligned(
   return { ...merged, root: alignNode(store.root, merged.root, roots, false) }
 }
 
-/** Drops the original's values that are later than all values of the current register. */
+/**
+ * Aligns a register. A value of the original that is later than all values of the current register
+ * cannot be one that the current register has kept or replaced, so it is dropped.
+ */
 function alignRegister(current: DotNode, original: DotNode): DotNode {
   const isNotLater = (value: Dotted): boolean =>
     current.values.some(other => other[TIME] >= value[TIME])

@@ -137,9 +137,10 @@ export function leavesIn(node: DotNode, path = ''): readonly string[] {
 }
 
 /**
- * The fields of a record that `after` states anew, even if their values are the same. Suppose that
- * Ben restates an address which Ada has just changed offline. His later time would undo her change.
- * A field is also stated if it has gained or lost a conflict.
+ * The fields of a record that the write *states*. To state a field is to write it with a new time
+ * or dot, even if its value stays the same. A comparison of values would miss that: Ben writes the
+ * old address again, while Ada has just changed it offline, and his later time wins over her
+ * change. A field also counts as stated if it has gained or lost a conflict.
  */
 export function statedFields(
   type: DataType<unknown>,
@@ -154,9 +155,10 @@ export function statedFields(
       if (name === REGISTER_NODE)
         return value[TIME] > (latest(earlier.values)?.[TIME] ?? 0) + (isUpgrade ? after.version : 0)
       if (isUpgrade || hasDot(earlier, value)) return false
-      // The dot is new in this node, but the value as a whole may have seen it before. As a rule,
-      // even such an old dot counts as an edit. Otherwise Ben could put one on an element, where it
-      // would keep the element alive after Ada's concurrent removal. There are two exceptions:
+      // This node did not have the dot before, so it counts as the writer's edit. That holds even
+      // for an old dot, which `before.seen` covers. Otherwise Ben could copy an old dot onto an
+      // element unnoticed, and it would keep the element alive after Ada's concurrent removal. An
+      // honest write adds old dots in only two cases, which are excused:
       // - In a counter, a device folds its own old counts into a sum under its bare name, `device`.
       // - When an upgrade loses to another, the values that it had replaced come back.
       const mayBeOld = name === COUNTER_NODE || upgraders.size > 0
@@ -222,12 +224,16 @@ export function speaksForOthers({ before, after, device, mayUpgrade }: Audited):
     return (origin?.device ?? actor) !== device && !hasSeen(before.seen, [actor, counter, 0, ''])
   }
   const known = upgradersOf(before)
+  // The values of upgraders escape the audit, so a writer could pass off its edits as an upgrade. A
+  // new upgrader is therefore false if the collection has no `upgrade`, or if its name is one that
+  // ordinary edits use: the empty name, a device's actor, or a register's stamp (`stamps.ts`).
   const isFalseUpgrader = (actor: string): boolean =>
     !known.has(actor) &&
     (!mayUpgrade || actor === '' || originOf(actor) !== undefined || isStamped([actor, 0, 0, '']))
   return (
     [...after.seen].some(([actor, counter]) => isForeign(actor, counter)) ||
-    // The record of the latest edits names actors too, first in each value's JSON.
+    // The annotation by which retries are recognised (`attempts.ts`) also names the dots of edits.
+    // Each of its values has the actor as the first item of its JSON.
     childOf(after.root, ATTEMPTS_NODE).values.some(([, counter, , json]) =>
       isForeign(string(list(parsed(json), 2)[0]), counter)
     ) ||

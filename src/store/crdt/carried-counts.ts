@@ -5,8 +5,10 @@
  *
  * Transferred counts are stored under actor ids that are derived from the original ids. Every
  * device derives the same ids. So if two devices move the same counter, the merge has each count
- * once. A derived actor keeps the start time of its source,
- * so the two are garbage-collected together (`retirement.ts`).
+ * once.
+ *
+ * An actor's id has its device and its start time, by which old actors are garbage-collected
+ * (`retirement.ts`). A derived id keeps both, so it is collected together with the original id.
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'

@@ -2,9 +2,11 @@
  * Tells two replicas of one entry from two entries that have had the same key, as "table 7" has one
  * guest after another. Replicas go back to a common write.
  *
- * A *store* is the CRDT state of an entry (`dot-store.ts`). Counters, sets and maps name their writes
- * in its version vector. A record that has only registers has no such names. Its writes are known
- * by the *runs* in their stamps (`stamps.ts`), or by their times if they have no stamps.
+ * A *store* is the CRDT state of an entry (`dot-store.ts`). Counters, sets and maps name their
+ * writes in its version vector. A record that has only registers has no such names. But a
+ * register's value usually has a *stamp*, a small version vector of its own (`stamps.ts`). A stamp
+ * names *runs*, each a series of values that one page has written into that register. So such a
+ * record's writes are known by their runs, or by their times if they have no stamps.
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { originOf } from './actors.ts'

@@ -75,9 +75,10 @@ export function cursorBelow(
 }
 
 /**
- * True if all fields of one side's outermost value occur in a value of the other side, under the
- * same key. Equality would be too strict: an app that moves a card to its trash may wrap the card
- * in another record, or add a field such as `deletedAt`.
+ * Compares the enclosing values of two counters. Returns true if the outermost value around one
+ * counter is contained in some value around the other, which must have the same key and all of its
+ * fields. Equality would be too strict: an app that moves a card to its trash may wrap the card in
+ * another record, or add a field such as `deletedAt`.
  */
 export function isSameValue(a: readonly EnclosingValue[], b: readonly EnclosingValue[]): boolean {
   const isContainedIn = ([outermost]: typeof a, others: typeof a): boolean =>

@@ -33,8 +33,8 @@ export function hasFingerprint(root: DotNode, request: string): boolean {
 }
 
 /**
- * The root with the fingerprints of the requests that were made at these times, and without the
- * oldest ones.
+ * Adds a fingerprint for each request in `timesMs`, which maps a request's name to the time of its
+ * edit. Also drops duplicates, and the oldest blocks beyond the limit.
  */
 export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
   const blocks = [

@@ -141,7 +141,8 @@ export class KnownCounts {
         ([actor]) => actor !== own[ACTOR]
       )
       const rest = sum - sumOf(counts)
-      // A put that has found no source may yet prove to be a move, if the delete comes after it.
+      // If the carried counts add up to nothing, the put has found no source. It may yet prove to
+      // be a move, if the delete comes after it, so its counter is remembered.
       if (edit.isPut && rest === sum)
         for (const each of indexKeysOf(counter)) this.#createdIndex.set(each, counter)
       for (const count of counts) carried.push(count)
@@ -197,7 +198,9 @@ export class KnownCounts {
     // The counts can come from the counter that was last known at this very place (`here`), or from
     // one that this page has removed (`removedSource`).
     const here = this.#byPath.get(place.path)
-    // One edit renames a column of a board, and so moves each unchanged card in it.
+    // Say that one edit renames a column of a board. The column's key changes, so the column does
+    // not count as the same value. But each unchanged card in it has moved, so `isRekeyed` compares
+    // only the values under the counter's own key, which is the card's.
     const underKey = ({ enclosing }: Counter): Counter['enclosing'] =>
       enclosing.filter(({ key }) => key === place.key)
     const isRekeyed = (removed: KnownCounter): boolean =>
@@ -211,8 +214,11 @@ export class KnownCounts {
     const isMove = removedSource?.last === edit
     const hasSameSumHere = !isMove && here !== undefined && sumOf(here.counts) === sum
     const wasRemovedHere = here !== undefined && isRemoved(here, before, edit)
-    // An update that moves no key may be an increment, so its own count always counts. If it is an
-    // undo, the counts that were removed must not come back beside it.
+    // An increment `(count = 0) => count + 3` writes the same as an undo that restores 3. Two
+    // increments must both count, so an update that moves no key takes over no counts. In case it
+    // is an undo, it cancels the removed counts, so that a merge cannot add them to its own. A
+    // counter that was known here, but is not known to be removed, is not cancelled: this update
+    // may merely have read a stale value.
     if (!edit.isPut && !isMove) {
       const undone = hasSameSumHere ? here : removedSource
       return cancelled(hasSameSumHere && !wasRemovedHere ? [] : countsOf(undone), edit)
@@ -331,7 +337,11 @@ function isSourceOf(created: NewCounter, { removedAtMs, enclosing }: KnownCounte
   return isRecent(removedAtMs, created.atMs) && isSameValue(enclosing, created.enclosing)
 }
 
-/** True if an earlier form of this very put may have made the counter. */
+/**
+ * True if the known counter may come from an earlier run of this very put, such as the run for the
+ * screen. That is so if it has a count of the put's actor, or if it was read in a value that the
+ * owners did not have yet (`last` is then `Infinity`).
+ */
 function isOfThisPut({ counts, last }: KnownCounter, own: Dotted): boolean {
   return last === Infinity || counts.some(([actor]) => actor === own[ACTOR])
 }
@@ -378,8 +388,9 @@ function indexKeyOf({ place: { key, field }, counts }: Counter): string {
 }
 
 /**
- * Returns an index key for each id or map key around the counter, since a batch may move many
- * expenses with an equal share.
+ * Returns an index key for each id or map key around the counter. `indexKeyOf` alone is not enough:
+ * a batch may move many expenses that each have `shares: { ada: 5 }`, and those counters would
+ * replace each other in the index. The id of each expense keeps them apart.
  */
 function indexKeysOf(counter: Counter): readonly string[] {
   return counter.enclosing.map(({ key }) => `${key.length} ${key}${indexKeyOf(counter)}`)

@@ -59,10 +59,11 @@ export function withoutLeftOut(node: DotNode, from: Type, to: Type | undefined):
 }
 
 /**
- * Returns a hash for each field of `whole` of which `part` lacks something. It is called the
- * field's *version*, and is no schema version. It covers the dots and times of the missing values,
- * so any edit of them changes it. It does not cover the values themselves, because readers of the
- * destination could guess a short value by its hash.
+ * `whole` is an entry with all its fields, and `part` is the same entry as the destination's type
+ * keeps it. Returns a hash for each field that `part` lacks, wholly or in part. The hash is called
+ * the field's *version*, and is no schema version. It covers the dots and times of the missing
+ * values, so any edit of them changes it. It does not cover the values themselves, because readers
+ * of the destination could guess a short value by its hash.
  */
 export function leftOutVersions(whole: DotStore, part: DotStore): readonly string[] {
   return [...whole.root.children].flatMap(([name, field]) => {

@@ -11,8 +11,13 @@
  *   keeps each value that no other has replaced (`stamps.ts`).
  * - A counter counts a request once, however many of its attempts it has (`attempts.ts`).
  *
- * A *store* is the state of one value (`dot-store.ts`). `upgraders` are the actors under which
- * schema upgrades have written (`upgrades.ts`).
+ * A *store* is the state of one value (`dot-store.ts`), and `seen` is its version vector. An
+ * *actor* is the name under which edits are made, and a *count* is one actor's share of a counter.
+ *
+ * Schema upgrades write under actors of their own, the `upgraders` (`upgrades.ts`). If Ada and Ben
+ * both upgrade an entry offline, it must still be converted only once. So the merge first collects
+ * what both upgrades wrote. Then `withOneUpgrade` ranks them: one *wins*, and the values of the
+ * other are dropped.
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'
@@ -47,7 +52,11 @@ interface Side {
   readonly seen: ReadonlyMap<string, number>
   /**
    * A version vector. If it covers the dot of an element or an entry, and this side lacks that dot,
-   * then this side has removed it. It equals `seen`, except inside a map's entry (`removals.ts`).
+   * then this side has removed it.
+   *
+   * Outside maps it equals `seen`. Inside a map's entry, `seen` cannot tell a dot that was removed
+   * by itself from one that went with the whole entry. So there it is the entry's own record of
+   * what was removed inside it (`removals.ts`), if all its writers have kept that record.
    */
   readonly removed: ReadonlyMap<string, number>
 }
@@ -170,6 +179,9 @@ function upgradesOfOthers(
   const isUpgraded = editors.some(({ node }) =>
     [...actorsIn(node)].some(actor => upgraders.has(actor))
   )
+  // If an editor's entry has values of any upgrade, the values of all upgrades are taken. Otherwise
+  // an upgrade's values are taken only if no user has removed its result, and no editor has seen
+  // it.
   const isNewUpgrade = (actor: string): boolean =>
     upgraders.has(actor) &&
     (isUpgraded || (!isUndone(actor) && !editors.some(({ seen }) => seen.has(actor))))
@@ -193,9 +205,11 @@ function mergedValues(
 ): readonly Dotted[] {
   if (name === COUNTER_NODE) return lastCounts(sides.flatMap(({ node }) => node.values))
   if (name !== REGISTER_NODE) return survivors(sides, () => false)
-  // Inside a map, a register's value without a stamp has a dot. A side has replaced such a value if
-  // its `removed` covers the dot, and it has a value that is at least as late. An upgrade's value
-  // does not count here: that upgrade may yet lose to another, and then the old value is needed.
+  // Most values of a register have a *stamp*, which lists the values that they have replaced, and
+  // `unreplaced` goes by that. A value without a stamp has a dot instead, if it is inside a map. A
+  // side has replaced such a value if its `removed` covers the dot, and it has a value that is at
+  // least as late. An upgrade's value does not count as that later value: the upgrade may yet lose
+  // to another, and then the old value is needed.
   const hasReplaced = ({ node, removed }: Side, value: Dotted): boolean =>
     value[ACTOR] !== '' &&
     hasSeen(removed, value) &&

@@ -52,8 +52,11 @@ function actorFor(...parts: readonly unknown[]): string {
 }
 
 /**
- * The store with the `value` that the move's change has made. Its version vector names the key that
- * it comes from, with the counter 0, which covers no edit.
+ * Returns the store to write at the destination. `value` is the result of the move's change.
+ *
+ * The store records the key that it comes from, so that `areReplicas` can recognise it later. For
+ * that, its version vector gets an actor that is derived from that key. The actor has the counter
+ * 0, which covers no edit.
  */
 export function movedStore(
   type: Type,
@@ -129,8 +132,9 @@ export function converted(store: DotStore, from: Type, to: Type, version: number
     annotations.map(name => [name, emptyNode])
   )
   const seen = new Map(store.seen)
-  // Under other version numbers, past upgrades become plain edits. With the counter 1, their actors
-  // would be taken for upgrades that release 0.1.0 has stored (`withUpgradesRecognised`).
+  // Under other version numbers, past upgrades become plain edits. Their actors get the counter 2,
+  // because with 1 they would be taken for upgrades that release 0.1.0 has stored
+  // (`withUpgradesRecognised`).
   if (isRenumbered) for (const actor of upgradersOf(store).keys()) seen.set(actor, 2)
   return { version, seen, root }
 }

@@ -115,6 +115,8 @@ export function withAmendments(
       if (name === undefined) return amendment.change(node, inner, carried)
       const child = childOf(node, name)
       if (child === emptyNode) return undefined
+      // Below a map's key the edit has no `registerActor`. That tells a register to store a value
+      // that has no stamp (`stamps.ts`) under the edit's own dot.
       const next = amendAt(
         child,
         depth + 1,

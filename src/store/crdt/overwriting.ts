@@ -25,6 +25,8 @@ export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolea
   const [baseValue, ownValue, theirValue] = [base, own, theirs].map(node =>
     latest(childOf(node, REGISTER_NODE).values)
   )
+  // The edit replaces their value only if both have changed the register, to different values, and
+  // theirs is not the later one.
   const isChangedByBoth =
     ownValue?.[JSON_TEXT] !== baseValue?.[JSON_TEXT] &&
     theirValue?.[JSON_TEXT] !== baseValue?.[JSON_TEXT] &&

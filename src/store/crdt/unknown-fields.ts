@@ -360,6 +360,9 @@ function copied(copying: Copying): DotNode {
 function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
   const [value, ...losers] = liveValues(childOf(old, REGISTER_NODE).values)
   if (value === undefined) return emptyNode
+  // A value with a *stamp*, the version vector of one register (`stamps.ts`), keeps it. Any other
+  // value gets this edit's dot inside a map, where `registerActor` is `undefined`, and no dot
+  // outside maps.
   const unstamped = edit.registerActor === undefined ? edit : { actor: '', counter: 0 }
   const [actor, counter] = isStamped(value) ? value : [unstamped.actor, unstamped.counter]
   const timeMs = Math.max(value[TIME], earliestMs)

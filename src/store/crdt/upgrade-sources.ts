@@ -2,9 +2,11 @@
  * Keeps an old app from editing a field that a newer `upgrade` has converted. Version 2 fills
  * `cents` from `euros`. If Ben's old tab corrected `euros` afterwards, nobody would ever see that.
  *
- * His tab lacks that function, so a newer app notes in each entry which fields it reads: its
- * *sources*. The newer app finds them by *trials*, which are calls of `upgrade` whose results are
- * thrown away. An entry that is no record is one source, with the empty name.
+ * Ben's tab does not have the new `upgrade`, so it cannot know which fields that function reads.
+ * The newer app therefore lists those fields, the *sources*, in each entry (`withSources`), and the
+ * old app refuses to change them (`mustKeepSources`). An entry that is no record is one source,
+ * with the empty name. The newer app finds the sources by *trials*, which are calls of `upgrade`
+ * whose results are thrown away.
  *
  * The annotation has a tuple (`dot-store.ts`) for each old version. `["1\n.euros", 1, 2, "0"]` says
  * that the upgrade from version 1 to 2 reads `euros`.

@@ -313,8 +313,9 @@ export class Collections {
     options: WriteOptions | undefined
   ): Promise<DeleteResult> {
     const { editor } = this.#dependencies
-    // A check needs the entry, and an encrypted entry must be known to open. So the delete reads
-    // the entry first if it is encrypted, or if a check cannot take it from the screen.
+    // The collection's `check` needs the entry's value, and an entry that this tab cannot decrypt
+    // must not be deleted. So the delete reads the entry first if it is encrypted, or if there is a
+    // check and the screen does not show the entry.
     const canCheckNow = definition.check === undefined || editor.siblingsShown(key) !== undefined
     if (canCheckNow) this.#check(key, format)
     if (canCheckNow && !isEncrypted(definition.of))

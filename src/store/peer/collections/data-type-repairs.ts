@@ -92,11 +92,16 @@ export class DataTypeRepairs {
     if (home.site === site || !mayHaveMissedMove(stray)) return undefined
     if (!hasRoomFor(home, stray)) return this.#moveBack(home, stray)
     const mergedWith = (part: Siblings): DotStore => mergedInto(home, site, part)
+    // A sibling of the stray is `contained` if merging it would not change the home. The other
+    // siblings are first merged into the home, as far as they may be forwarded. Only when none is
+    // left to forward are the contained ones deleted.
     const contained = siblings.filter(each => haveSameContent(mergedWith([each]), home.store))
     const edits = siblings.filter(
       each => !contained.includes(each) && mayForward(this.#dependencies, each, site, home.site)
     )
     if (edits.length > 0 && home.site.mayWrite) {
+      // The home may itself have missed a further move. Readers notice that by the move's tombstone
+      // at the home's key, so this write leaves that tombstone in place.
       const write = this.#put(home.site, home.siblings, mergedWith(edits), edits)
       return { ...write, keepsMoveTombstone: true }
     }

@@ -276,9 +276,12 @@ export class Editor {
   }
 
   /**
-   * The shown entry, or `undefined` if this edit must not be optimistic. A retry must not, because
-   * only the running peer knows whether its first attempt has counted. Nor must an edit of a list
-   * that is being cleared. `isBuiltOn` says that an update is about to be applied to the result.
+   * The shown entry, or `undefined` if this edit must not be optimistic. A call that names a
+   * request id may be a retry, and only the running peer knows whether its first attempt has
+   * counted. An edit of a list that is being cleared is not optimistic either.
+   *
+   * `isBuiltOn` says that an update is about to be applied to the shown entry. Puts of the key that
+   * still wait for the owners are then given their final values first.
    */
   #shownForEdit(
     { key }: PendingEdit,

@@ -128,8 +128,8 @@ export class EntryWrite<Value> {
     }
     if (!change.isPut) return undefined
     try {
-      // The put is shown now. Its bytes will be recomputed from the state that the running peer
-      // reads.
+      // The put is shown now, but not as final (`false`). Its bytes will be recomputed from the
+      // state that the running peer reads.
       const bytes = this.#runChange(shown.siblings)
       edit.setResult([sibling(bytes, shown.siblings)], false)
       return bytes
@@ -168,8 +168,8 @@ export class EntryWrite<Value> {
     // After a concurrent write the result is among the siblings of the next round, so those are
     // only merged.
     if (this.#rounds++ > 0) return { ...plan, value: format.merge(siblings) }
-    // The edit that this one builds on is not among the siblings, so it may have failed just now.
-    // One timer tick lets that failure arrive.
+    // This edit builds on an earlier one, whose result is not among the siblings. The earlier edit
+    // may have failed just now, so this waits one timer tick for `edit.failure` to be set.
     if (edit.failure === undefined && edit.previous?.isAmong(siblings) === false)
       await within(engineLink.clock, 0, done => (edit.onFailure = done))
     if (edit.failure !== undefined) throw edit.failure
@@ -225,9 +225,13 @@ export class EntryWrite<Value> {
   }
 
   /**
-   * True for an outdated sibling of this device, if the change was applied to server-rendered rows
-   * that lack it. The write neither contains such a sibling nor supersedes it. Say that Ben has
-   * deleted "3 milk", which Ann's copy still has. She adds "1 milk", and a merge would make that 4.
+   * A server may render a list's entries into the page, and the screen then shows those *rendered
+   * rows*. Returns true for a sibling of this device's cached copy that is from before the server's
+   * read, and that the change was not applied to.
+   *
+   * Say that Ben has deleted "3 milk". Ann's copy still has it, but the rendered rows do not, so
+   * she adds "1 milk". A merge with her copy would make that 4. So her write neither contains the
+   * old sibling nor supersedes it.
    */
   #isHiddenByRenderedRows(sibling: SiblingInfo): boolean {
     return (
@@ -238,8 +242,10 @@ export class EntryWrite<Value> {
   }
 
   /**
-   * Others may have written or deleted since the change saw the value. The merged result lasts as
-   * long as their concurrent values would, even if this edit names an earlier expiry.
+   * The expiry of a result that is merged with what others have written since the change ran. The
+   * latest expiry of the merged values counts. So if Ann's edit names an hour, and Ben's concurrent
+   * value never expires, the merge never expires. If the call names an expiry, the siblings that
+   * the change has seen do not count, because it replaces them.
    */
   #mergedExpiryMs(applied: AppliedChange, others: Siblings): number {
     const { request } = this.#dependencies

@@ -115,7 +115,10 @@ export interface Format<Value> {
    * codec may return them after the application has changed them in place.
    */
   readonly statesChanges?: true
-  /** True for a record or a map, over which a put states only what differs. */
+  /**
+   * True for a record or a map. A put over one writes only the fields or keys that differ from the
+   * stored value.
+   */
   readonly putsDifference?: boolean
   /** Runs the collection's `check` option, for a write whose bytes do not come from `write`. */
   readonly check?: (siblings: readonly SiblingInfo[] | undefined, value?: Uint8Array) => void
@@ -315,6 +318,8 @@ export function dataTypeFormat<Value>(
       }),
     write: (siblings, given, writer, isKept = false) => {
       let current = merged(siblings)
+      // A `resolution` names conflicts that the caller wants to end, and `endings` are those that
+      // the entry has. An edit that ends a conflict is written even if the value stays the same.
       const { resolution } = writer
       const latest = resolution && upgraded(current)
       const endings = latest ? endingsOf(of, latest, resolution, converter(latest)) : []
@@ -325,6 +330,8 @@ export function dataTypeFormat<Value>(
           : bytesIfUnchanged(siblings, current, value, isKept)
       if (unchanged !== undefined) return unchanged
       current = latest ?? upgraded(current)
+      // Ada undoes her delete with a put, but Ben's concurrent edit has revived the entry already.
+      // Her put then only merges the deleted state into the entry, which leaves his edit alone.
       const deleted = current && undo?.revivedIn(current, value, writer)
       if (current && deleted) return encodeStore(mergeStores([current, deleted]))
       if (current !== undefined) mustKeepSources(of, current, version, value)

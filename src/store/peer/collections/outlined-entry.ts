@@ -40,9 +40,9 @@ type Options = DataTypeCollectionOptions<unknown>
 type Siblings = readonly SiblingInfo[]
 
 /**
- * In place of a longer outline, a client gets a digest of the store, which begins with
- * `digestMark`. No state can be rebuilt from a digest, so it serves only while the entry is
- * unchanged.
+ * If an outline would be longer than this, the client gets a digest of the store instead, which
+ * begins with `digestMark`. No state can be rebuilt from a digest, so it serves only while the
+ * entry is unchanged.
  */
 const outlineLengthMax = 5500
 const digestMark = '#'
@@ -62,6 +62,7 @@ export class OutlinedEntry {
   ) {
     const { of, check } = options
     const format = dataTypeFormat(options)
+    // The result of `decode` is not used, because `merge` below returns the siblings themselves.
     const codec: Codec<Siblings> = {
       decode: () => [],
       encode: siblings => format.merge(siblings) as Uint8Array
