@@ -16,8 +16,9 @@ import { majorityOf } from '../agree/paxos.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 
 interface Address extends Pick<RangeEntry, 'key' | 'context'> {
-  /** The address's own path, and those of the addresses of the places that it names, as JSON. */
+  /** The list and id of this address, as JSON. */
   readonly name: string
+  /** For each place that this address points to, the `name` that an address there would have. */
   readonly next: readonly string[]
 }
 

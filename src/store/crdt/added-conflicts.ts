@@ -35,6 +35,8 @@ export function withLosers(
   const stamped = ({ value, writer: peerId = '', wallTimeMs }: Loser): Dotted =>
     new Runs(random).stamp(tagOfPeer(peerId), 0, store.version, {
       json: JSON.stringify(value),
+      // The time must be after that of `firstValue`. It must also be before that of this edit, so
+      // that the shown value wins if it is written again below.
       timeMs: Math.max(Math.min(wallTimeMs, writer.wallMs - 1), 2),
       replaced: [firstValue]
     })

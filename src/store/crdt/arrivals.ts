@@ -5,8 +5,10 @@
  * - The *arrival* is the entry's last move. If the entry is in two places, it belongs in the one
  *   with the later arrival. A move is dated after the arrival that it has seen, so Ben's move comes
  *   after Ada's even if her clock was ahead.
- * - The *missed move* says that an edit has met the tombstone of a move. Ben's next edit supersedes
- *   that tombstone, and readers must still know that his entry may belong elsewhere.
+ * - The *missed move* is the time of a move that has left this copy behind. Ada moves an entry,
+ *   while Ben edits it offline. The old key then has two siblings: his value, and her tombstone,
+ *   which is marked as that of a move. That mark tells readers that his entry may belong elsewhere.
+ *   Ben's next edit supersedes the tombstone, so it notes the move in the value instead.
  *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes.
@@ -31,9 +33,9 @@ import { hashOf } from './upgrades.ts'
 const arrivalActor = '>'
 const missedActor = '<'
 /**
- * The most left-out fields that an arrival lists. A move leaves a field out if the destination's
- * type lacks it. A field that is not listed counts as edited since the move, so a copy of the entry
- * that still has this field is not merged into the moved one.
+ * The limit on `Arrival.leftOut`. A field beyond it has no hash there, so it is taken for edited
+ * since the move. That errs on the safe side: a copy that has this field is not merged into the
+ * moved entry, where the field would be lost.
  */
 const leftOutMax = 32
 
@@ -43,14 +45,20 @@ export interface Arrival {
   readonly origin: string
   /** The key that it has come from, if its readers may know that. */
   readonly from: EntryPath | undefined
-  /** The versions of the fields that its moves have left out (`left-out-fields.ts`). */
+  /**
+   * A hash for each field that the entry's moves have left out, because the destination's type
+   * lacks it (`left-out-fields.ts`). Any edit of the field changes its hash. Ada archives an
+   * expense without its amount, while Ben edits the expense. His copy may be merged into the
+   * archived one only if the hash of his amount is listed here, which shows that he has not edited
+   * the amount.
+   */
   readonly leftOut: readonly string[]
 }
 
 interface Move {
   readonly from: EntryPath
   readonly to: EntryPath
-  /** Without it, the arrival has only hashes of the two keys. */
+  /** True if the arrival may name the key `from`. Otherwise it has only hashes of keys. */
   readonly namesSource: boolean
   readonly wallMs: number
   readonly leftOut?: readonly string[]

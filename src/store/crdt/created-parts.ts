@@ -1,6 +1,8 @@
 /**
- * A bounded cache of the records and maps that a page has created recently. A later delete may show
- * that one of them was the target of a move (`moves.ts`).
+ * A bounded cache of the *parts*, which are records and maps, that a page has created recently. An
+ * app may move a value by putting it in its new place, and then deleting it from the old one. Only
+ * the delete shows that the put was half of a move, so the page must still know what it has
+ * created, in order to add the deleted value's hidden CRDT state there (`moves.ts`).
  */
 import { createdKeysMax, createdPartsMax } from '../../dynamo/core/limits.ts'
 import { isRecent, type NodeAddress } from './moves.ts'

@@ -138,8 +138,11 @@ function valuesAfter(
     const replaced = values.filter(each => !losers.includes(each))
     return [...losers, edit.stamp({ json, timeMs, replaced })]
   }
-  // Inside a map, an unstamped value has the edit's own dot. Elsewhere its time alone decides, so it
-  // has a fixed actor, with the counter 1 for an upgrade and 0 for any other edit.
+  // The value gets no stamp if it is an upgrade's, of a `lastWriteWins` field, or a filled-in
+  // default. Inside a map, where `registerActor` is undefined, it has the edit's own dot. Elsewhere
+  // its time alone decides a merge, so it needs no dot of its own. Its actor is then
+  // `registerActor`: an upgrade's name with the counter 1, or an empty text with the counter 0 for
+  // any other edit.
   const isUpgrade = edit.kind === 'upgrade'
   const { actor, counter } =
     edit.registerActor === undefined
@@ -203,9 +206,13 @@ export function counter(): DataType<number> {
 }
 
 /**
- * For a counter that an upgrade has filled, records the most that a writer has taken from that
- * count, and the count itself (`withoutOverdraft` in `upgrades.ts`). The amount is stored in the
- * place of the annotation's time, because every merge keeps the annotation with the highest time.
+ * Returns the metadata that keeps a counter from going negative when its upgrade loses to another.
+ * Ada's upgrade fills a stock counter with 10, and she takes 8. If Ben's concurrent upgrade wins
+ * and fills it with 5, the counter would show -3. So her edit notes that she took 8 from a count of
+ * 10, and the merge then keeps the 10 (`withoutOverdraft` in `upgrades.ts`).
+ *
+ * The note has the most that any writer has taken. That amount is stored in the place of its time,
+ * because every merge keeps the note with the highest time.
  */
 function annotationOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
   const { values } = childOf(node, COUNTER_NODE)
@@ -341,8 +348,8 @@ export function storedAs<Value>(name: string, type: DataType<Value>): DataType<V
 
 /**
  * Any keys, with values of one type. An edit wins over a concurrent removal of its key. The key
- * then has the whole value that the writer of the edit saw, merged with that of any other edit that
- * no removal has seen.
+ * then has the whole value that the writer of the edit saw. If several people have edited the key,
+ * their values are merged, except for the edits that somebody had seen when removing it.
  *
  * @example await peer.collection('polls', { of: map(counter()) }).update('lunch', votes => ({ ...votes, soup: (votes?.soup ?? 0) + 1 }))
  */
@@ -381,7 +388,8 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
 }
 
 /**
- * An entry exists while it has a dot of its own. What an upgrade added to a removed one does not
+ * Returns a map's entry, or `emptyNode` if it is removed. An entry exists while its own node has a
+ * dot. A removed entry may still have children, which an upgrade has written, and those do not
  * count.
  */
 function entryOf(map: DotNode, name: string): DotNode {

@@ -43,8 +43,9 @@ export interface EntryUndo {
   /** One batch deletes the entry and writes it anew. That is deliberate, and so no undo. */
   noteReset(): void
   /**
-   * The deleted state, if this put undoes its delete after a concurrent edit has revived the entry.
-   * Merged into `current`, it leaves that edit alone.
+   * Ada deletes an entry, Ben's concurrent edit revives it as `current`, and then Ada puts the
+   * deleted value back. For such a put, this returns the state that she has deleted. The caller
+   * merges that into `current` in place of writing the value anew, so Ben's edit stays.
    */
   revivedIn(current: DotStore, value: unknown, writer: Writer): DotStore | undefined
   /** The store `after` an edit, with the old state if that edit undoes a delete. */
@@ -71,7 +72,9 @@ export class DeletedEntries {
       return deleted !== undefined && isRecent(deleted.atMs, site.nowMs()) ? deleted : undefined
     }
     const undoneBy = ({ number }: Writer): DotStore | undefined => {
-      // A plain register is set anew: Ada clears her status, and then chooses the same one again.
+      // If the whole entry is one register, writing the deleted value again is no undo. Ada clears
+      // her status, and later chooses the same one again. That is a new choice, which gets a new
+      // time.
       const isPlainRegister = !type.needsDots && type.typeOf === undefined
       const deleted = isPlainRegister ? undefined : justDeleted()
       if (deleted === undefined) return undefined
@@ -134,8 +137,8 @@ export class DeletedEntries {
 }
 
 /**
- * Returns `node` with the old stamps and times of its registers. With `takesDots`, its counts, elements and
- * keys are the old ones too.
+ * Returns `node` with the old stamps and times of its registers. With `takesDots`, its counts,
+ * elements and keys are the old ones too.
  */
 function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
   const childAfter = (name: string): DotNode => {

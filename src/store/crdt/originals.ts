@@ -84,8 +84,11 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
     return withOriginal(store)
   // Whether an upgrade is outdated is told by a hash of the original's bytes, so equal originals
   // must have equal bytes. A merge keeps each side's list of writers, also with the writers of
-  // values that it has dropped. `withOneList` leaves one list, without those. `aligned` gives the
-  // original's maps the old counts that the upgraded value has (`alignment.ts`).
+  // values that it has dropped. `withOneList` leaves one list, without those.
+  //
+  // An upgrade converts a counter by adding to its old counts, so the original must have the same
+  // old counts as the upgraded value. In a map they can differ, as when Bob's old app removes a key
+  // that Ann's edit keeps alive. `aligned` corrects the original for that (`alignment.ts`).
   const original = aligned(store, withOneList(mergeStores([noOriginal, ...originals])), originals)
   const annotated = withOriginal(store, original)
   return hasOutdatedUpgrade(annotated) ? annotated : withOneUpgrade(annotated, original)
@@ -95,10 +98,11 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
  * Merges these stores. If the winning upgrade is outdated, `upgrade` makes it again from the merged
  * original. Its argument `rival` is the store whose upgrades the new one must win over.
  *
- * That is safe only if `upgrade` is deterministic. A function that makes ids or reads the clock
- * would change what people have since relied on, or double it. So the function is also run on an
- * original whose result is known. If it gives another result, the stored upgrade stays, and the
- * original is dropped.
+ * That is safe only if `upgrade` is deterministic. If it makes random ids, a second run would
+ * change ids that people have relied on since, or add the same element again under a new id. So the
+ * function is also run on an original whose result is known. If it gives another result, the stored
+ * upgrade stays, and the original is dropped. If no upgrade is stored yet, the new one is used in
+ * any case.
  */
 export function mergeUpgraded(
   stores: readonly DotStore[],

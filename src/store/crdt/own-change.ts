@@ -134,12 +134,13 @@ function changedRegister(base: DotNode, written: DotNode): readonly Dotted[] | u
 
 /**
  * True if `theirs`, the owners' value, has the content that the device saw before it made `change`
- * and wrote `written`. The outbox asks this after a delete, to tell an entry that was put back
- * unchanged from another entry under the same id.
+ * and wrote `written`. The outbox asks this if somebody has deleted the entry meanwhile, and its id
+ * has a value again. That may be the same entry, put back unchanged, or another entry, to which the
+ * change must not be applied.
  *
- * The leaves that `change` names are skipped, because `written` has lost their old content. All
- * others are compared by content. The times of registers would mislead: when release 0.7.0 undid a
- * delete, it gave every register a later time.
+ * The leaves that `change` names are skipped, because the device has overwritten what it saw there.
+ * All others are compared by content. The times of registers would mislead: when release 0.7.0
+ * undid a delete, it gave every register a later time.
  */
 export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotStore): boolean {
   const isSame = (own: DotNode, other: DotNode, parent: string): boolean =>

@@ -1,23 +1,23 @@
 /**
- * Tombstones inside a CRDT value. Most removals need no annotation: if a store has seen a dot and
- * does not have it, it was removed. This file has the annotations for the two cases in which that
- * is not enough.
+ * Tombstones inside a CRDT value. The value's state, its *store*, is a tree of nodes
+ * (`dot-store.ts`), whose values are tuples of actor, counter, time and JSON. An *actor* is a
+ * writer, and a *dot* is its name and the counter of one of its edits. An *entry* is the node under
+ * one key of a map, and an *annotation* is a metadata node.
  *
- * - Ann removes a key of a map, while Bob adds a tag to the set under that key. Bob's edit wins,
- *   and the set must keep the tags that he saw, although Ann's store has seen them and lacks them.
- *   So each entry records the last edit of each actor that was removed *inside* it, and inside an
- *   entry the merge goes by this annotation.
- * - Ann and Bob both upgrade a value, and both upgrades add the same tag, each under its own dot.
- *   When Ann removes the tag, Bob's dot would bring it back. So that removal is recorded by the
- *   tag's name.
+ * Most removals need no annotation: if a store's version vector covers a dot that the store does
+ * not have, a merge takes that dot for removed. This file has the annotations for the two cases in
+ * which that rule is not enough.
  *
- * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
- * kinds of nodes.
- *
- * An *actor* is a writer, and a *dot* is its name and the counter of one of its edits. An
- * *annotation* is a metadata node. An *entry* is the node under one key of a map. The first case
- * above uses the entry's child `-`, with one value `-ACTOR` for each actor. The second uses a node
- * `!NAME` beside the removed node `NAME`.
+ * - Ann removes a key of a map and adds it again, while Bob adds a tag to the set under that key.
+ *   Bob's edit wins over her removal, so the set must keep all the tags that he saw. But Ann's
+ *   store has seen those tags and lacks them, just as if she had removed each tag by itself. To
+ *   tell the two apart, each entry has a version vector of its own: for each actor, the last edit
+ *   that was removed *inside* the entry. Within an entry, the merge applies the rule above with
+ *   that vector, which does not cover the tags that went with the whole key. The vector is the
+ *   entry's child `-`, with one value `-ACTOR` for each actor.
+ * - Ann's and Bob's apps both upgrade a value to a new schema version, and both upgrades add the
+ *   same tag, each under its own dot. When Ann removes the tag, Bob's dot would bring it back. So
+ *   that removal is recorded by the tag's name, in a node `!NAME` beside the removed node `NAME`.
  */
 import type { DotNode, Dotted, Edit } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
@@ -48,8 +48,9 @@ export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit)
 }
 
 /**
- * True if all who have edited the entry record their removals. The time 1 (see above) says
- * otherwise, and so does an actor of release 0.1.0, whose name has no origin.
+ * True if all who have edited the entry record their removals, which release 0.1.0 did not. An edit
+ * of that release is known by its actor, which names no device (`originOf`) and is no upgrade's.
+ * Once a later edit has replaced its dot, the flag of `editOfEntry` tells of it.
  */
 export function hasAllRemovalAnnotations({ values }: DotNode, upgraders: Upgraders): boolean {
   return values.every(
@@ -84,10 +85,14 @@ export function annotationOfRemovals(removals: ReadonlyMap<string, number>): Dot
 }
 
 /**
- * The *trace* of an actor tells how much of its work is in the entries of maps. It is the sum, over
- * all entries in these trees, of the counter of the actor's last edit there, also if that edit is
- * only recorded as removed inside the entry. Only the removal of a key makes the trace smaller,
- * which is how an actor notices such a removal (`actors.ts`).
+ * Returns an actor's *trace*, a number by which the actor notices that a map's key with its work
+ * has been removed. It must make no more edits then (`actors.ts`). A concurrent edit may bring the
+ * key back with the actor's old count, and a later count of the same actor would replace that one
+ * instead of adding to it.
+ *
+ * The trace is the sum, over all entries in these trees, of the counter of the actor's last edit
+ * there, also if that edit is only recorded as removed inside the entry. So only the removal of a
+ * key makes the trace smaller.
  */
 export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
   const lastEdits = new Map<string, number>()

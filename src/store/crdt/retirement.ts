@@ -43,9 +43,12 @@ import {
 import { annotationOfRemovals, removalsOf } from './removals.ts'
 
 /**
- * Limits the *idle* names in `seen`, which are retired actors whose last value is gone. A device
- * keeps `namesMax` of them, or `namesBesideEarlierMax` if release 0.1.0 has edited the value.
- * `sinceMin` is a time in seconds that is above every real counter.
+ * An *idle* name is a retired actor that is still listed in `seen`, although no value in the tree
+ * has that actor any more. `withFewIdleNames` keeps `namesMax` of them for a device, or
+ * `namesBesideEarlierMax` if release 0.1.0 has edited the value.
+ *
+ * For an idle name, `seen` has the time in seconds at which it became idle, in place of a counter.
+ * A number from `sinceMin` up is such a time, since no real counter gets that high.
  */
 const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 } as const
 
@@ -65,7 +68,8 @@ export function encodeRetired(store: DotStore, writer: Writer): Uint8Array {
   if (!writer.retiresLate) return encodeStore(retired(store, writer))
   const bytes = encodeStore(store)
   if (bytes.length <= unretiredBytesMax) return bytes
-  // Only the older half, so that the edits of a recently restored or copied profile still count.
+  // The value has grown too large, so actors must be retired. The newer half of them is spared, so
+  // that the edits of a recently restored or copied profile still count when they arrive.
   const half = Math.floor(startTimesOf(writer.device, store.seen).length / 2)
   return encodeStore(retired(store, { ...writer, actorsMax: Math.max(writer.actorsMax, half) }))
 }
@@ -142,8 +146,12 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
 }
 
 /**
- * Drops the oldest idle names from `seen`. The newest stay, as they do in the values of 0.10.0:
- * peers of both releases must make the same bytes of the same merge.
+ * Drops the device's idle names from `seen`, except for those that became idle last. A merge needs
+ * none of them, because the time under the device's own name covers all its retired actors.
+ *
+ * A few stay because release 0.10.0 keeps them, and peers of both releases must make the same bytes
+ * of the same merge. That release keeps them for pages of 0.1.0, which know nothing of retirement,
+ * and count an actor's edits as seen only if `seen` lists that actor.
  */
 function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = store.seen.get(device)
@@ -151,8 +159,8 @@ function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotSt
   const seen = new Map(store.seen)
   const present = actorsIn(store.root)
   const until = new Map([[device, untilMs]])
-  // A retired actor makes no more edits, so its counter is free to say since when nothing of it is
-  // left.
+  // A retired actor makes no more edits, so its counter can be replaced by the time at which it
+  // became idle. A name that has such a time already keeps it.
   const idleSince = (counter: number): number =>
     counter >= idle.sinceMin ? counter : Math.max(Math.floor(nowMs / 1000), idle.sinceMin)
   const names = [...seen]

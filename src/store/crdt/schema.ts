@@ -19,8 +19,9 @@ export type Schema = StandardSchemaV1 & { readonly isAdvisory?: true }
 type VendorFields = Partial<Record<'code' | 'kind' | 'values' | 'options', unknown>>
 
 /**
- * Matches the codes of issues in which a value has the right type, but breaks a bound or a pattern.
- * Such an issue is `isOfType`. So is that of a *refinement*, a rule that is a function of the app.
+ * Matches the codes of issues in which a value breaks a bound or a pattern. The value itself has
+ * the right type then, which the issue's flag `isOfType` says. The flag is also set for the issue
+ * of a *refinement*, a rule that is a function of the app.
  */
 const codeOfBound = /^(too_|invalid_format|not_multiple|min|max|exactLength|pattern|divisor)/
 
@@ -117,7 +118,8 @@ export function validated<Value>(
   const rules = { issuesOf: (each: unknown) => issuesOf(schema, each), type }
   const added = newIssueOf(rules, old, { value, issues })
   if (added === undefined) return value
-  // A form wants all faults of a value that was valid, or is new.
+  // If the entry was valid or is new, this write has caused all the issues, and the error lists
+  // them all, so that a form can mark each field. Otherwise it names only the added issue.
   const wasInvalid = old !== undefined && rules.issuesOf(old).length > 0
   throw schemaError('ERR_VALUE_TYPE', wasInvalid ? [added] : issues)
 }

@@ -8,9 +8,10 @@
  * Its replica ids are *runs*: a run is a series of values that one page or process has written into
  * one register, each on top of the one before. A value's counter is its position in its run.
  *
- * The vector is the stamp's *past*, and is bounded. Say that Ada renames an item in five visits, while
- * Ben's phone keeps the first title. Her last stamp has forgotten that title's run. If his copy is
- * merged now, the old title shows as a conflict. So forgetting never loses a value.
+ * The vector is the stamp's *past*, and is bounded, so it forgets old runs. Say that Ada renames an
+ * item in five visits, while Ben's phone keeps the first title. Her last stamp has forgotten that
+ * title's run. If his copy is merged now, the old title looks concurrent, and shows as a conflict.
+ * So forgetting can keep a value that should have gone, but never drops one that should stay.
  *
  * | part of `*Qx3fk9ZbA{2}7hTq0(4)<mbc1x2k0>` | is |
  * | --- | --- |

@@ -59,9 +59,9 @@ export interface Rebase {
   /**
    * A `put` *restates* the elements and keys that it leaves as they were: it replaces their dots
    * with new ones. If this is true, the rebased value takes those new dots too. It must if another
-   * device may have the original write. That device has dropped an element's old dot, and a rebased
-   * value that lacked the new dot would count as having removed it. Their merge would lose the
-   * element.
+   * device may have received the write before it was rebased. That device has dropped an element's
+   * old dot, and a rebased value that lacked the new dot would count as having removed it. Their
+   * merge would lose the element.
    */
   readonly keepsRestated: boolean
 }
@@ -161,8 +161,9 @@ interface MergedLeaf {
 }
 
 /**
- * One leaf of the result. A register gets the device's values beside those of theirs that they
- * have not replaced. Any other leaf stays theirs, unless the device has changed it.
+ * Returns one leaf of the result. A register gets the values that the device wrote, beside the
+ * server's values that those have not replaced. Any other leaf stays as the server has it, unless
+ * the device has changed it.
  */
 function leafAfter(
   { device, change, keepsRestated }: Rebase,
@@ -186,8 +187,13 @@ function leafAfter(
 }
 
 /**
- * The leaves of a change that remove what `onto` has never seen. A value cannot say that it has
- * removed one dot of an actor without claiming that actor's other edits, so these cannot be rebased.
+ * Returns the removals in a change that cannot be rebased, because the server's value has never
+ * seen the removed dots.
+ *
+ * Ben has removed a tag that Ada added in her third edit, and the server has lost her edits. A
+ * value expresses a removal by lacking a dot that its version vector covers. But a vector that
+ * covered Ada's third edit would also cover her first two, and so would remove what those have
+ * added.
  */
 export function unseenRemovals(
   { leaves }: OwnChange,

@@ -9,6 +9,11 @@
  * the more recently edited value. The first one wins, and the merge drops what the other upgrades
  * wrote. What people edited afterwards is stored under their own actors, and stays.
  *
+ * An upgrade has up to two actors. It writes a *register*, the node of one plain value, under the
+ * upgrade's own name. It writes counts, a set's elements and everything inside maps under a second
+ * actor, which is a hash of those values. An upgrade reads no clock: it dates a register's new
+ * value one millisecond after the value that it replaces, and with the time 1 if there was none.
+ *
  * `upgraded` writes an upgrade, and `withOneUpgrade` removes the losers' writes after a merge.
  *
  * | word | means |
@@ -60,13 +65,13 @@ interface Upgrade {
   readonly name: string
   readonly from: number
   readonly to: number
-  /** Higher for an upgrade of a later value. */
+  /** Higher for an upgrade that was made from a more recently edited value (`recencyOf`). */
   readonly recency: number
   /** Its actors, and those of the upgrades that it was built on. */
   readonly actors: readonly string[]
   /**
-   * The edits that it had seen. It is empty unless the upgrade, or one before it, replaced elements
-   * or keys.
+   * The version vector of the users' edits that the upgrade had seen. It is empty unless this
+   * upgrade, or one before it, replaced a set's elements or a map's keys.
    */
   readonly source: ReadonlyMap<string, number>
 }
@@ -166,7 +171,10 @@ export function winnerOf(store: DotStore): string | undefined {
   return upgradesIn(store)[0]?.name
 }
 
-/** A hash of what the upgrade that counts has made, however its original was spelled. */
+/**
+ * The end of the winner's name, which is a hash of its result. Unlike the whole name, it does not
+ * include the hash of the original's bytes.
+ */
 export const resultOfWinner = (store: DotStore): string | undefined =>
   winnerOf(store)?.slice(-resultHashLength)
 
@@ -214,8 +222,9 @@ export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string,
  * - A register that a loser has converted in place (into the same field) keeps that value, if the
  *   winner had not seen the edit that it was converted from.
  *
- * `original` is given if the winner is known to be made from it. The exceptions do not apply to
- * what is in `original`, because the winner has seen all of that.
+ * The caller gives `original` if it knows that the winner was made from it. The winner has then
+ * seen every edit in `original`, so the exceptions apply only to the entries, edits and registers
+ * that `original` lacks.
  */
 export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
   const upgrades = upgradesIn(store)
@@ -301,9 +310,14 @@ function without(isDropped: (actor: string) => boolean, node: DotNode): DotNode 
 }
 
 /**
- * A register without the values of upgrades that have lost. An edit of a map's entry copies its
- * registers, so those copies go too. But if nothing would be left, a value that has replaced an
- * earlier one stays, or the user would see the default.
+ * Returns a register without the values of the upgrades that have lost, except those for which
+ * `stays` is true. Copies of the losers' values go too. Such a copy has the same time and JSON
+ * under a device's actor, because inside a map, a release before 0.11.0 gives a value a new dot at
+ * each edit of its key.
+ *
+ * Dropping the losers may leave the register empty. That is right if a loser has only filled an
+ * empty field. But if a loser has overwritten Ann's price with its conversion, she would see the
+ * field's default in place of any price. In that case the whole register stays as it is.
  */
 function registerWithout(
   hasLost: (actor: string) => boolean,
@@ -315,7 +329,8 @@ function registerWithout(
     originOf(actor) !== undefined &&
     lost.some(value => value[TIME] === timeMs && value[JSON_TEXT] === json)
   const rest = register.values.filter(value => !lost.includes(value) && !isCopy(value))
-  // A time above 1 shows that the value has replaced an earlier one.
+  // An upgrade gives the time 1 to a value in an empty register. So a time above 1 shows that the
+  // value has replaced an earlier one.
   const mustStay = (value: Dotted): boolean =>
     rest.length === 0 ? value[TIME] > 1 : stays(value, rest)
   const staying = lost.filter(mustStay)
@@ -414,7 +429,12 @@ function additionsIn(root: DotNode): ReadonlyMap<string, readonly unknown[]> {
   return additions
 }
 
-/** The time of the latest register, plus one for each edit that has a dot. */
+/**
+ * A number that grows as the entry is edited, by which upgrades are ranked. It is the latest time
+ * in any register. Edits of counters and sets have no time, so each edit that the version vector
+ * `seen` counts adds one. Retired actors (`retirement.ts`) are left out, since `seen` may have
+ * times for them in place of counters.
+ */
 function recencyOf({ root, seen }: DotStore): number {
   const latestMs = (node: DotNode): number =>
     [...node.children].reduce(

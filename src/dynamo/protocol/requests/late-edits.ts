@@ -46,6 +46,7 @@ export function moveUndoneBy(
     return undefined
   const move = moveMissedBy(written, maximalSiblings(mergeRecords(before, delta)))
   if (move === undefined) return undefined
+  // A tombstone has no payload, so a move stores its kind as the tombstone's `expiresAtMs`.
   return move.expiresAtMs === moveTombstone.closed ? 'closed' : 'open'
 }
 

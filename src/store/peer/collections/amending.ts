@@ -1,7 +1,9 @@
 /**
  * Batches *amendments*, the follow-up writes of an entry that an app moves by a put and a delete.
- * If the put comes first, the delete adds the old entry's counts and unknown fields to the new
- * entry (`store/crdt/moves.ts`).
+ * Ada's app puts the milk into "bought", and then deletes it from "open". The put has only the
+ * plain value, and only the delete shows that it was a move. So the delete causes a further write,
+ * which adds the old entry's hidden state to the new entry: the counts of each writer, and the
+ * fields of other schema versions (`store/crdt/moves.ts`).
  */
 import type { Amendment } from '../../crdt/moves.ts'
 

@@ -8,8 +8,8 @@ import type { Writer } from '../../crdt/actors.ts'
 import type { Format } from './formats.ts'
 
 /**
- * The edits that have passed validation, each known by its `Writer`, and whether they passed as a
- * put or as an update.
+ * The edits that have passed validation, each known by its `Writer`. `isPut` says in which form the
+ * edit has passed, because a put that `check` refuses is tried again as an update (see below).
  *
  * A put is computed twice. The device stores the first result as a *draft* while it waits for the
  * owners, and then computes the put again on top of that draft. Only the first result is validated.

@@ -74,6 +74,7 @@ function forwarded(
   // The move may have changed the expiry, and siblings expire together.
   const expiresAtMs = keptExpiryMs(home.siblings)
   const formats = collections.formats(list, options, () => codecFormat(options))
+  // The `false` is `isPut`: the edit is written as an update.
   const writer = editor.writer(entryKey(...path), false)
   const value = formats(path[1], expiresAtMs || Infinity).write(home.siblings, values[0], writer)
   // One batch, whose delete waits for its put. If Ada resolved the conflict between two separate

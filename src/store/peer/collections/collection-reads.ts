@@ -73,8 +73,9 @@ export function checkedId(id: unknown): string {
 }
 
 /**
- * Stands for a context that covers a value which could not be decrypted. It is no valid token, so
- * every write refuses a copy of it too.
+ * What a read gives in place of its context if a sibling could not be decrypted. A write with the
+ * real context would replace that sibling, which the caller has never seen. This is no valid token,
+ * so a write also refuses a copy of it, which `usableContext` would not recognise.
  */
 export const withheldContext: Context = Uint8Array.of(0)
 
@@ -189,7 +190,10 @@ export function collectionReads<Value>(
     const unmergedRows = (): Rendered<Value> | undefined =>
       rendered && isShownAlone(rendered) ? rendered : undefined
     const firstRows = unmergedRows()
-    /** Only the peer's rows are compared: the step from rendered rows to those is no change. */
+    /**
+     * The rows that were last shown, if they came from the peer. Only those are compared, because
+     * replacing the rendered rows with the peer's does not mean that the list has changed.
+     */
     let lastPeerRows: unknown
     return {
       onShown: ({ rows, isKnown }) => {

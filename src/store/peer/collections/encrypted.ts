@@ -150,13 +150,15 @@ function encryptedFormat<Value>(
     write: (siblings, value, writer, isKept = false) => {
       const readable = siblings.map(decrypted)
       const bytes = format.write(readable, value, writer, isKept)
-      // If a data type returns a sibling's own plaintext, nothing has changed.
+      // Only a data type's format has `statesChanges`. If its `write` returns a sibling's own
+      // plaintext, nothing has changed.
       const unchangedCiphertext =
         format.statesChanges &&
         siblings[readable.findIndex(sibling => sibling.value === bytes)]?.value
       if (unchangedCiphertext === undefined) return sealed(bytes)
-      // An unchanged value is still encrypted anew if its key is outdated. A cached copy (`isKept`)
-      // never is, because that write could win over a later edit.
+      // An unchanged value is still encrypted anew if its key is outdated, unless the siblings are
+      // only a cached copy (`isKept`). That write could win over an edit or a delete that the cache
+      // lacks.
       const needsNewKey = !isKept && opened(unchangedCiphertext).isOutdated
       return needsNewKey ? sealed(bytes) : unchangedCiphertext
     },

@@ -22,8 +22,9 @@ export function liveValue<State extends Known, Row, Fault>(
   unknown: State,
   followed: Followed<State, Row, Fault>
 ): Live<State> {
-  // Data that the user may no longer read leaves the screen. After any other error the old rows
-  // stay, because they are the best that there is.
+  // Data that the user may no longer read leaves the screen, also after a sign-out (`isForgotten`).
+  // After any other error the old rows stay, because they are the best that there is. They are
+  // marked as a cached copy (`'kept'`).
   const failed = (error: StoreError, shown: State): State =>
     error.code === 'ERR_FORBIDDEN' || isForgotten(error)
       ? { ...unknown, error }

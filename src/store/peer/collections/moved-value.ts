@@ -59,8 +59,11 @@ const pathOf = ({ list, id }: Place): EntryPath => [list, id]
 export function routeOf(from: Place, to: Place, hasChange: boolean): MoveRoute {
   const isOfCodec = !('of' in from.options)
   const typeOf = ({ options }: Place): DataType<unknown> => plain((options as TypeOptions).of)
-  // A codec has no fields to compare. If Ada's change takes a PIN out of a note that she publishes,
-  // Ben's edit must not bring it along.
+  // `keepsShape` says that the destination can take any edit that was made at the source. For a
+  // data type, it must have all the source's fields. A codec has no fields to compare, so its move
+  // to another collection keeps the shape only if the caller has not changed the value on the way
+  // (`hasChange`). If Ada takes a PIN out of a note as she publishes it, Ben's concurrent edit,
+  // which still has the PIN, must not follow the note.
   const keepsShape =
     collectionOf(from) === collectionOf(to) ||
     (isOfCodec ? !hasChange : hasAllFields(typeOf(to), typeOf(from)))

@@ -58,6 +58,7 @@ export function mayForward(
 ): boolean {
   if (engineLink.options.authorities.length === 0) return true
   const isOwn = sibling.writerReplica === engineLink.replicaId
+  // A client may forward its own edit, because the repair is judged by the same user's rights.
   if (isOwn && engineLink.status().ticket?.role === 'client') return true
   // Two more kinds of edits are forwarded, but only within one collection. The first is a server's
   // own write, which it may have made for one of its users. The second is anybody's edit that was

@@ -62,7 +62,10 @@ export class Reunion {
     }
   }
 
-  /** Gives `undefined` if the owners of a key could not be asked, or lack a write of this device. */
+  /**
+   * Reads the keys at `start`, and all keys that they lead to. Returns `undefined` if the owners of
+   * a key could not be asked, or if this device has a write of that key that has not reached them.
+   */
   async #search(start: readonly EntryPath[]): Promise<Sites | undefined> {
     const sites: Sites = { ofDataTypes: [], ofCodecs: [] }
     // The loop also visits the paths that it adds.

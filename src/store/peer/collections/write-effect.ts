@@ -276,7 +276,11 @@ export function differsIn(field: string, before: unknown, after: unknown): boole
   return !isSameJson(Reflect.get(Object(before), field), Reflect.get(Object(after), field))
 }
 
-/** JSON reads `-0` and `1e999`, which no page can write. Each update of such an entry would fail. */
+/**
+ * True if the codec can encode the value. A modified client can store `-0` or `1e999`, which
+ * `JSON.parse` reads but the JSON codec refuses to write. Each later update of such an entry would
+ * fail.
+ */
 function encodes(codec: Codec<unknown>, value: unknown): boolean {
   try {
     codec.encode(value)

@@ -4,6 +4,13 @@
  * (`dynamo/core/move-traces.ts`). There are two: a tombstone that is marked as that of a move, and
  * a *forwarding address*, which is a second key that says where the job went.
  *
+ * A tombstone has no payload, so its mark is an `expiresAtMs` of 1, 2 or 3, which no ordinary write
+ * has. The mark says what becomes of a *late edit*, one like Ben's that has missed the move:
+ *
+ * - `followed`: the entry is of a data type (a CRDT), and late edits follow it.
+ * - `ofCodec`: the entry is a codec's value (opaque bytes), and late edits follow it.
+ * - `closed`: a server refuses late edits.
+ *
  * The running peer decides, because it has the ticket, whose grants say what the user may write.
  */
 import {
@@ -22,12 +29,14 @@ export interface MoveRoute {
   readonly to: EntryPath
   /** True for the value of a codec, and false for an entry of a data type. */
   readonly isOfCodec: boolean
-  /** False if the destination may have no room for an edit, as when its type lacks a field. */
+  /**
+   * False if the destination may be unable to store a late edit, as when its type lacks a field.
+   */
   readonly keepsShape: boolean
 }
 
 export interface Traces {
-  /** The `expiresAtMs` of the tombstone, which serves as its mark. */
+  /** The tombstone's mark, one of `moveTombstone`. It is written as its `expiresAtMs`. */
   readonly tombstone: number
   /** The key of the forwarding address, if the move leaves one. */
   readonly addressKey?: Uint8Array
@@ -46,9 +55,11 @@ export function tracesOf(run: Pick<Run, 'options' | 'tickets'>, route: MoveRoute
   if (!mayLeaveAddress) return { tombstone: moveTombstone.closed }
   if (keepsShape)
     return { tombstone: isOfCodec ? moveTombstone.ofCodec : moveTombstone.followed, addressKey }
-  // The destination may have no room for a late edit, so the move is marked as `closed`, which
-  // tells a server to refuse such an edit. But there may be no server that does. An edit of a data
-  // type can then still follow field by field, so it gets an address. A codec's value cannot.
+  // The destination may be unable to store a late edit, so the move is marked as `closed`, and a
+  // server refuses such an edit. But a cluster may have no server that does, and the edit is then
+  // stored at the source. A data type's edit can still follow if it has changed only fields that
+  // the destination has, so the move leaves an address. A codec's value has no fields, and gets
+  // none.
   return { tombstone: moveTombstone.closed, ...(!isOfCodec && { addressKey }) }
 }
 
@@ -72,8 +83,9 @@ function staysWithSameUsers(
 const firstScopeOf = ([list]: EntryPath): string | undefined => /:(?:\\.|[^:])*/.exec(list)?.[0]
 
 /**
- * After this many writes, a move's tombstone is no longer spared (`withoutMissedMove`). Each write
- * that spares it adds a dot to the contexts of its key.
+ * After this many writes, a move's tombstone is no longer spared (`withoutMissedMove`). A context
+ * that leaves out the tombstone's dot must list each later dot of that actor by itself, so the
+ * key's contexts grow with every write that spares the tombstone.
  */
 const writesBesideTombstoneMax = 32
 
