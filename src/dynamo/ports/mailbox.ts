@@ -5,8 +5,8 @@
  *
  * This interface is one group's mailbox at one relay. Its segments never change. The *listing* is
  * the list of their names, and a member names the listing that it knows by a hash, `knownDigest`. A
- * member uses it over HTTP, and the relay implements it on a bucket. `docs/design/dynamo.md` has
- * the format.
+ * member uses this interface over HTTP, and the relay implements it on a bucket.
+ * `docs/design/dynamo.md` has the format.
  *
  * Each call rejects with `ERR_MAILBOX` if the relay is away, refuses, or makes no progress. The
  * error has `details.isUnreachable` if the relay itself has not answered.

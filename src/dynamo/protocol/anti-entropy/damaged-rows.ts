@@ -89,7 +89,7 @@ export class DamagedRows extends Machine<DamagedRowsDependencies> {
 
   /**
    * Repairs one of the peer's own metadata rows. `rows` has the repair of each: a put of its right
-   * content, or a delete. Two rows are deleted: the replica id that a run leaves for the next
+   * content, or a delete. Among the deleted rows are the replica id that a run leaves for the next
    * (`takeMintingId`), and the stored skew of this peer's clock (`clockLeadKey`).
    */
   *#repairMeta({ key }: BatchOperation): Task {

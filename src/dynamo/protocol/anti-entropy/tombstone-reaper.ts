@@ -186,9 +186,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * An item that was moved to another key leaves a tombstone that points there. Such a tombstone is
-   * kept for longer than the grace period, so that an edit which a device made offline can still
-   * follow the item.
+   * An item that was moved to another key leaves a tombstone that is marked as that of a move
+   * (`dynamo/core/move-traces.ts`). Such a tombstone is kept for `moveFollowedMs`, even past the
+   * grace period, so that an edit which a device made offline still meets it, and follows the item.
    */
   #isRecentMove(sibling: Sibling): boolean {
     const ageMs = this.io.now.wallMs - wallTimeMs(sibling.wallTime)

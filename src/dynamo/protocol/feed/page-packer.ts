@@ -20,8 +20,9 @@ export const noItems: Uint8Array = new Uint8Array(0)
  *
  * Each sibling has a list of the writes that it has superseded, and that list takes space. If an
  * item has just one sibling, only the latest `namesMax` entries of the list are sent. The reader
- * can tell from the record's context that the older writes are superseded. A few entries have no
- * real dot, such as markers, so no context covers them. Those are always sent.
+ * can tell from the record's context that the older writes are superseded. The exception is an
+ * entry with the placeholder `unconfirmedDot`, such as the creation marker of a value that expires.
+ * No context covers that dot, so such an entry is always sent.
  */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))

@@ -124,8 +124,8 @@ export class FailureDetector extends Machine<FailureDetectorDependencies> {
   }
 
   /**
-   * Drops what is known of a peer that is no member. Such peers, clients for example, come and go
-   * without end, so the map would otherwise grow for ever.
+   * Drops what is known of a peer that is no member. Such peers, transient clients for example,
+   * come and go without end, so the map would otherwise grow for ever.
    */
   forget(peer: PeerId): void {
     this.#peers.get(peer)?.timer.stop()

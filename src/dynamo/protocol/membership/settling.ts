@@ -8,9 +8,9 @@
  * then joins at once, to add a copy. The exception is a device whose program has asked for a longer
  * probation than a browser's default.
  *
- * Until the device first owns a partition, the incarnation number in its member record, which
- * otherwise rises with each start, stays 0. By that number, other peers know to leave it out of
- * their membership views (`isTransientClient`).
+ * Until the device first owns a partition, the incarnation number in its member record is 0, also
+ * after a reload. Any other peer's is at least 1. By that number, other peers know to leave the
+ * device out of their membership views (`isTransientClient`).
  */
 import { settleMsBrowser } from '../../core/limits.ts'
 import { storesData, type MemberRecord } from '../../core/members/member-record.ts'

@@ -13,8 +13,8 @@
  * A request names *prefixes* of ring positions, each a node of the Merkle trie, with the asking
  * peer's hash (`sum`). One level of the trie, at the depth `partitionBits`, is the partitions.
  *
- * This peer has a *gap* in a partition that it owns, but has yet to receive. An *entry* is a leaf
- * of the trie, and stands for one key.
+ * This peer has a *gap* in a partition that it owns, but has yet to receive. An *entry* of the
+ * trie stands for one key.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import {

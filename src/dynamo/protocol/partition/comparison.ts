@@ -12,8 +12,8 @@
  * A *prefix* names a node of the Merkle trie: the keys whose ring positions begin with those bits.
  * Its `sum` is the node's hash. `comparison-server.ts` is the other side.
  *
- * A leaf of the trie is an *entry*: the start of a key's position (`place`) and the hash of its
- * record. The top levels of the trie lead to the partitions, and the lower levels split one
+ * The trie has one *entry* for each key: the start of the key's position (`place`) and the hash of
+ * its record. The top levels of the trie lead to the partitions, and the lower levels split one
  * partition.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'

@@ -85,9 +85,9 @@ export class SharedTrie {
   }
 
   /**
-   * Lists at most `most` entries below a prefix. An *entry* is a leaf of the trie: a key's position
-   * on the ring (`place`) and its hash. Only the partitions whose entries are in memory are
-   * covered.
+   * Lists at most `most` entries below a prefix. An *entry* stands for one key, and has the start
+   * of its position on the ring (`place`) and the hash of its record. Only the partitions whose
+   * entries are in memory are covered.
    */
   entries(below: Prefix, most: number): readonly ListedEntry[] {
     const entries: ListedEntry[] = []

@@ -110,8 +110,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const { writeCheck } = this.dependencies
     const validator = grants && writeCheck.validator
     const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
-    // A *label* is a grant that only the application's validator understands. A server without a
-    // validator cannot check such a write, so it tells the client to try again later.
+    // A *label* in a grant tells the application's validator who the client is. A server without a
+    // validator cannot check the writes of such a client, so it tells it to try again later.
     if (validator === undefined && grants !== undefined && hasLabels(grants))
       reply(this.#answerOf(noValidatorVerdict))
     else if (grants !== undefined || capture !== undefined) {

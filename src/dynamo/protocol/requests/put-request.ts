@@ -326,9 +326,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    *
    * Say that a server has stored Ada's put, and its answer was lost. If her device now coordinated
    * the put itself, it would not know of that copy, and would give the same write a second dot. So
-   * the outbox, which keeps the write and can retry later, sets `notHere`. With `'once-forwarded'`,
-   * this peer is ruled out as soon as another coordinator may have the write. With `'ever'`, it is
-   * ruled out from the start, because an earlier call has sent the write.
+   * the outbox, which keeps the write and can retry later, sets `notHere` while a server is
+   * reachable. With `'once-forwarded'`, this peer is ruled out as soon as another coordinator may
+   * have the write. With `'ever'`, it is ruled out from the start, because an earlier call has sent
+   * the write.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { notHere } = this.put

@@ -2,9 +2,9 @@
  * Tracks whether a full replica has finished its first download, and when it last had all that
  * another member had. Until that download ends, its lists are reported as incomplete.
  *
- * The difficulty is to know who must download from whom. Ada, who founded the group, opens the same
- * link as her friend Ben, so neither device knows whether it is the newcomer. The rule is that the
- * replica with fewer keys is the newcomer, and downloads from the larger one:
+ * The difficulty is to know who must download from whom. Ada, who founded the group, may open the
+ * same link as her friend Ben, so a device need not know whether it is the newcomer. The rule is
+ * that the replica with fewer keys is the newcomer, and downloads from the larger one:
  *
  * 1. A new replica's *origin*, the name of the data set that it holds, is its own replica id.
  * 2. A Merkle exchange begins with the sender's origin and number of keys (`SyncSource`).
@@ -12,9 +12,10 @@
  *    `partial`. It tells others what it awaits, so those who copy from it wait too.
  * 4. After a finished exchange with that origin, it adopts the origin, and is `complete`.
  *
- * The state is `none` until the first exchange has finished. A *mailbox*, the group's data at a
- * relay, can be the source too. Replicas of one origin never await each other. If their exchange is
- * cut short, they are merely stale.
+ * A replica that awaits nothing is `none` until its first exchange has finished, or until it is
+ * told that it has nothing to download (`founded`). A *mailbox*, the group's data at a relay, can
+ * be the source too. Replicas of one origin do not await each other, unless one is still empty. If
+ * their exchange is cut short, they are merely stale.
  *
  * `earlierOrigin` is given to a storage that was written before there were origins, and has met
  * other members. Such a replica counts as complete, and never awaits another.

@@ -23,7 +23,7 @@ export const earlierOrigin: string = '0'.repeat(16)
 
 /**
  * `atMs` is the wall time of the last finished sync, or 0. `isFounder` is true if this device has
- * created the group, and so had nothing to download.
+ * created the group, or has imported a whole replica, and so had nothing to download.
  */
 export interface Synced {
   readonly origin: string
