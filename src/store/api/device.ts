@@ -48,8 +48,9 @@ export interface BackupProgress {
 
 export interface ForgetOptions {
   /**
-   * Milliseconds to wait for the delivery of unsent work. A batch that is making progress prolongs
-   * the wait. Batches that begin after `forget` was called prolong it by about a minute at most.
+   * Milliseconds to wait for the delivery of unsent work. Without this option, a batch that is
+   * making progress also prolongs the wait. Batches that begin after `forget` was called prolong it
+   * by about a minute at most.
    * @default until nothing has been delivered for the peer's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined

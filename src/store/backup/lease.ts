@@ -192,9 +192,9 @@ function streamsToAcquire(
   const { location } = sealed.bucket
   const own = tips.filter(({ head }) => head.holder === self.holder)
   const others = tips.filter(tip => !own.includes(tip))
-  // The holder records each segment's number on its disk, and repeats that number in the segment's
-  // header (`noted`). If the bucket has a higher number than this folder, the folder is an older
-  // copy of the holder's.
+  // Before the holder sends a segment with rows, it records that segment's number on its disk. Each
+  // header repeats the last recorded number (`noted`). If the bucket has a higher number than this
+  // folder, the folder is an older copy of the holder's.
   if (own.some(({ head }) => head.noted > checkpointed)) throw olderError(location)
   // If any other stream belongs to a member of this server's cluster, the bucket is that cluster's.
   // The server then needs only its own stream.

@@ -267,7 +267,8 @@ export class PublicPeer extends EventTarget implements Peer {
         }
       }
       return this.#internals.clearings.afterClear(bytes, () =>
-        // `'always'` insists on a read quorum, so a key that is unknown never counts as absent.
+        // With the policy `'always'`, a device that is still connecting waits for the owners. A key
+        // that stays unknown fails the update, and never counts as absent.
         this.#engineLink.call('update', { signal: request.signal, back }, bytes, 'always', request)
       )
     })

@@ -191,8 +191,8 @@ export class TicketHolder {
 
   /**
    * Keeps the ticket fresh from now on. The peer was made with the ticket `known`, and a slow login
-   * may have brought another since. The listener is then told of that ticket at once. The two are
-   * not compared, so it is told that the new one may read less.
+   * may have brought another since. The listener is then told of that ticket at once. Their grants
+   * are not compared, so it is told that the new one may read less.
    */
   startRenewing(known: HeldTicket | undefined, listener: Listener): void {
     this.#listener = listener
@@ -212,7 +212,8 @@ export class TicketHolder {
 
   /**
    * A tab has opened, and may have a login that the others lack. Its ticket is adopted if it loses
-   * no right. If the held ticket is still not valid after that, all tabs are asked.
+   * no right. If the tab gives a ticket, and the held one is still not valid after that, all tabs
+   * are asked.
    */
   async try(tab: string): Promise<void> {
     const { ticket } = await this.#ask(tab)

@@ -90,9 +90,9 @@ function endOfPage(
 }
 
 /**
- * Yields the lists, or the plain keys, that a grant for `prefix` covers. Lists are sorted by the
- * length of their names first, so the scan seeks the prefix once for each length. `rest` matches
- * what may follow the prefix. By default that is a separator or nothing, as for a grant.
+ * Yields the lists, or the plain keys, that a grant for `prefix` covers. For lists, the scan seeks
+ * the prefix once for each length of name. `rest` matches what may follow the prefix. By default
+ * that is a separator or nothing, as for a grant.
  *
  * @throws `ERR_READ_QUORUM` if some names may be missing
  */

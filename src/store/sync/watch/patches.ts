@@ -68,8 +68,8 @@ export type KeyPatch = WatchChange & ViewStatus
 export interface RangeState extends Omit<RangeChange, 'entries'>, ViewStatus {
   /**
    * True while all that there is to show are the first pages of a download. A live value shows
-   * them. The public call `watch` waits instead, because a program takes the first value that it
-   * yields for the whole list.
+   * them. The public call `watchRange` waits instead, because a program takes the first value that
+   * it yields for the whole list.
    */
   readonly isFirstLoad?: boolean
   /**
