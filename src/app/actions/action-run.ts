@@ -307,9 +307,9 @@ export class ActionRun implements Attempt {
   #stepsOf(decision: Accepted): Steps {
     const { retryState, attempts } = this
     return new Steps(this.dependencies, {
-      // Step records are stored under this name. If a device uses an action's id again, the old
-      // action's records could make the new one's steps look done. The decision may have a random
-      // salt, which gives them another name (`deciding.ts`).
+      // The steps' request ids are derived from this name. If a modified client sends an old id
+      // again, an entry may still remember the request ids of the first run, and would skip the new
+      // updates. The decision then may have a random salt, which changes them (`deciding.ts`).
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,

@@ -47,7 +47,7 @@ export interface Deciding {
   readonly sentAt: number
   /**
    * Options for a `get` or `entries` that reads from a majority of the owners. Such a read sees
-   * what `apply` has written for all actions that have been answered.
+   * what the steps of all answered actions have written.
    */
   readonly strict: { readonly r: number; readonly sloppy: false }
   /**

@@ -222,8 +222,8 @@ export class PageActions implements Actions {
   }
 
   /**
-   * Schedules one `#update` for all calls in this turn of the event loop. A thousand sends that
-   * share a write also end together, and need only one.
+   * Schedules one `#update` as a microtask, which serves all calls until it runs. A thousand sends
+   * that share a write also end together, and need only one.
    */
   #updateSoon(): void {
     if (this.#isUpdateDue) return

@@ -373,8 +373,8 @@ export class SenderQueue {
     for (const action of this.waiting().slice(0, batchMax)) {
       if (!unanswered.has(action.id)) break
       const size = bytesOf(action)
-      // An action that cannot be stored is copied without its name and input, and is then refused
-      // for its unknown name.
+      // An action that cannot be stored is copied without its name and input. `deciding.ts` refuses
+      // an action without a name at once, with the code `'input'`.
       actions.push(size === undefined ? { ...action, name: '', input: undefined } : action)
       bytes += size ?? 0
       if (bytes > actionsBytesMax) break

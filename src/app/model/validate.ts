@@ -14,8 +14,9 @@
  *
  * A *misfit* is a place in a written value that does not match the collection's data type. It
  * `isUnknown` if the type lacks that field altogether. A field is *dropped* if an earlier model had
- * it and this one does not, and old tabs may still write it. An entry has the *version* of the
- * model that wrote it, and the app's function `upgrade` converts older ones when they are read.
+ * it and this one does not, and old tabs may still write it. An entry has the `version` that its
+ * collection had when it was written, and the app's function `upgrade` converts older ones when
+ * they are read.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 import { differsIn, effectOf } from '../../store/peer/collections/write-effect.ts'

@@ -19,8 +19,8 @@ export function liveSpace(
   let last = unknownSpace
   return following([rows], () => {
     const { entries, isKnown } = rows.snapshot()
-    // `count` is the usage in bytes. `bound` is a quota that `setSpace` has given this team or
-    // user, and takes precedence over the default in `bounds`.
+    // `count` is the usage in bytes. `bound` is a quota that `setSpace` has given a team, and takes
+    // precedence over the default in `bounds`. A user always has the default.
     const { count, bound } = entries[0]?.value ?? {}
     const bytesMax = bytesIn(bound) ?? bounds[`${kind}BytesMax`]
     const state = { bytes: bytesIn(count) ?? 0, bytesMax, isKnown }

@@ -88,8 +88,9 @@ export function startServices(
   const files = filesHandler({
     ...options.files,
     ...shared,
-    // By default only its uploader may delete a file. With a model or teams (`declared`), whoever
-    // may write an entry may also delete it, so all writers may delete its photo too.
+    // By default only its uploader may delete a file. With a model or teams (`declared`), a role
+    // that may delete any entry may delete its photo too. A role whose limits restrict its deletes
+    // may delete only its own files (`../members/grants.ts`).
     mayDelete: options.files?.mayDelete ?? (declared && 'writers'),
     path: paths.files,
     storage: options.files?.storage ?? withBackup(folderStorage(uploads), backup?.uploads),

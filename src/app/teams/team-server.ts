@@ -50,9 +50,9 @@ export interface InnerTeamServer extends TeamServer<AppRules> {
   readonly memberships: Memberships
   readonly enforcement: Enforcement
   /**
-   * The handler for files passes `isTeamOfFile`, which is true for the teams that its request is
-   * about. The grants then leave out the user's other teams, which saves reading their lists of
-   * members.
+   * For a request for a file, the login of `startServer` passes `isTeamOfFile`, which is true for
+   * the teams that the request is about. The grants then leave out the user's other teams, which
+   * saves reading their lists of members.
    */
   grantsOf(
     this: void,

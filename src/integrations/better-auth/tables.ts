@@ -10,7 +10,8 @@
  *
  * Every insert, update and removal goes through `#write`, in these steps:
  *
- * 1. Store the intent record.
+ * 1. Store the intent record, if a crash could leave something to clean up. That is not so for a
+ *    row that expires, or for an update that touches no index entry (`needsIntentRecord`).
  * 2. Write the new index entries, and check the unique constraints by them.
  * 3. Let Paxos agree on the row.
  * 4. Clean up: delete the stale index entries, cascade a removal, and delete the intent record.

@@ -88,9 +88,10 @@ export class StoredFiles {
   }
 
   /**
-   * The state of a file, for a device that is not its uploader. This only asks for the file's size,
-   * where it can. The storage's `has` costs more, because it also makes sure that the file is
-   * durable. Only an uploader needs that, because it may then drop the only other copy.
+   * The state of a file, for a device that only looks at it, and is not uploading it. This only
+   * asks for the file's size, where it can. The storage's `has` costs more, because it also makes
+   * sure that the file is durable. Only an upload needs that, because its device may then drop the
+   * only other copy.
    */
   async stateOf(path: string): Promise<FileState> {
     const { storage } = this
