@@ -5,9 +5,9 @@
  */
 
 /**
- * The relay puts this header on each of its answers. A captive portal, or a site that serves its
- * page at every path, also answers with a success. Without the header, a member could take that for
- * the relay's acknowledgement of her edits.
+ * The relay puts this header on each answer of these routes. A captive portal, or a site that
+ * serves its page at every path, also answers with a success. Without the header, a member could
+ * take that for the relay's acknowledgement of her edits.
  */
 export const markHeader = 'dynamesh-mailbox'
 /** The value of `markHeader`. A member refuses a relay that sends a lower one. */

@@ -127,8 +127,8 @@ export class DiskReserve {
    * adds, is just reported in the error.
    *
    * `reserveShare` is the fraction of the reserve that the write may use up. It is 0 for an
-   * ordinary write, and 1 for a delete and for the rows that the peer needs in order to keep
-   * running.
+   * ordinary write, 7/8 for the tombstone of a delete, and 1 for the rows that the peer needs in
+   * order to keep running (`store/engine/disk/reserve-use.ts`).
    */
   refuse(growth: number, reserveShare: number): StoreError | undefined {
     const neededBytes =

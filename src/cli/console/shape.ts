@@ -5,9 +5,10 @@
  *
  * - A record, which is an object with fixed fields, has `fallbackOf`.
  * - A map has `typeOf`, but no `fallbackOf`.
- * - A type with `leafFits` combines several kinds, and is edited as JSON.
+ * - Any other type with `leafFits`, such as `multiValue`, wraps another type, and is edited as
+ *   JSON.
  * - A set and a counter have `needsDots`.
- * - Any other type is told by its blank value, which is what it reads from an empty state.
+ * - Each remaining type is told by its blank value, which is what it reads from an empty state.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 import { emptyNode } from '../../store/crdt/dot-store.ts'

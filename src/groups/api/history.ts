@@ -22,8 +22,8 @@ export interface GroupHistoryCalls {
    *
    * When a write resolves, its record is stored too. Typing in one field leaves one record, after a
    * pause of two seconds or when the page is hidden. A write that changes nothing leaves no record.
-   * Neither does `acceptEdits`, or a write to a collection that was not passed to `keep`. Each list
-   * that `in` returns has a history of its own.
+   * Neither does `acceptEdits`, or a write to the plain collection in place of the one that `keep`
+   * returns. Each list that `in` returns has a history of its own.
    *
    * An edit shows at once, and never fails because of its record. If the page closes before the
    * call has resolved, or in a burst of typing, the edit can stay without a record.

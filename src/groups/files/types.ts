@@ -16,9 +16,9 @@ export interface GroupFilesOptions {
    * or a copy in memory, so that the device sees which collections you have read. That matters for
    * `encrypted` values and Yjs documents, which the device cannot search for references itself. In
    * a group with those, it gives a file up only if this function has listed the file before, and no
-   * longer does. Both calls must have read the collections that could hide the reference. Other
-   * reads that the page makes while this function runs are taken for its own, so an unused file may
-   * stay.
+   * longer does. The later call must also have read each such collection that the earlier call had
+   * read. Other reads that the page makes while this function runs are taken for its own, so an
+   * unused file may stay.
    */
   readonly needed: (peer: Peer) => Promise<Iterable<FileReference | null | undefined>>
   /** The largest file that `add` takes and `get` downloads. @default 32 MB */

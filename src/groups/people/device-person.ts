@@ -431,9 +431,8 @@ export class DevicePerson {
       (message: string) =>
       (error: unknown): void =>
         host.warn(message, error)
-    // A peer serves only the link that it was started with. So if a roster gives the group a new
-    // link, `during` starts another peer for it, and keeps that one running until the new link's
-    // mailbox has the data.
+    // If a roster gives the group a new link, `during` starts a peer for that link, and keeps that
+    // one running until the new link's mailbox has the data.
     gate
       .watch(stopped.signal)
       .then(hasMoved => hasMoved && host.during(group.id, next => hasUploaded(host, next)))

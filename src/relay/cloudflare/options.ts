@@ -20,8 +20,7 @@ import { pushSettings, type RelayPushOptions } from '../push/options.ts'
 import { pushContext } from '../push/push-server.ts'
 import { dayMs, type DailyLimits, type RelayContext } from './runtime/context.ts'
 
-// The peers of one cluster find each other under a *topic*. On Cloudflare each topic has a Durable
-// Object of its own.
+// The peers of one cluster find each other under a *topic*.
 /**
  * The limits of `workerRelay`. The number of topics has no limit here, because each topic has its
  * own Durable Object, and no object can count them all.

@@ -94,7 +94,8 @@ export class MailboxStore extends MailboxServer {
    * Checks in the background whether another process has claimed the bucket. After a deployment, a
    * proxy sends all new requests to the new process, but open sockets stay with this one. No append
    * would tell it that it is superseded, so the sockets' heartbeats make this check. The present
-   * pong does not wait for the bucket. If the claim is gone, the next heartbeat is refused.
+   * pong does not wait for the bucket. If the check finds a newer claim, the next heartbeat is
+   * refused.
    */
   override checkFreshness(): void {
     const nowMs = this.#options.clock.wallMs()

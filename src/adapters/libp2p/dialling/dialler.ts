@@ -133,7 +133,7 @@ export class Dialler {
   readonly obstacles: Obstacles
   /**
    * For the origin of each URL to join by, the path at which its server takes WebSockets. The
-   * WebSocket transport looks it up, because a multiaddr cannot carry the path.
+   * WebSocket transport looks it up, because the multiaddr that it dials has no path.
    */
   readonly webSocketPaths: Map<string, string> = new Map()
   readonly #dependencies: DiallerDependencies

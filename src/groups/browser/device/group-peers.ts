@@ -10,7 +10,8 @@
  *   had opened the new link as a separate group before, she also has a *second storage*, which is
  *   merged into the first.
  * - A storage is *set aside* if its unsent edits must not reach the group, because the user was
- *   removed or made a viewer. The record marks such a storage with the field `setAsideLinks`.
+ *   made a viewer, or was removed and is invited again. The record marks such a storage with the
+ *   field `setAsideLinks`.
  * - A *feature* is one of the options `files`, `notifications` and `history` (`features.ts`).
  * - The *founder* is the device on which the group's data began. Every other device must download
  *   that data before it shows the group as complete.

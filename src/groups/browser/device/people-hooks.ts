@@ -7,9 +7,10 @@
  * the newest link. A *card* names a device's person inside the group. A *keyring* shares a person's
  * groups among her devices.
  *
- * Say that Ben edits offline, and is removed from the group before his edits are sent. His device
- * then *sets them aside*: it keeps them in the group's record, and deletes the storage that they
- * were in. Each link has a storage of its own, so an `Invite` also names a storage.
+ * Say that Ben edits offline, and is removed from the group before his edits are sent. They stay in
+ * his storage. If he is invited again, his device *sets them aside*: it keeps them in the group's
+ * record, and deletes the storage that they were in. A storage is named after the link at which it
+ * was created, so an `Invite` can also name a storage.
  */
 import type { Group, GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'

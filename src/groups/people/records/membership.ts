@@ -98,8 +98,9 @@ export function mergedKeys(kept: KeyState, other: KeyState): KeyState {
   const keys = unionExcept(retired, kept.keys, other.keys)
   const retiredOrInUse = [...retired, ...idsOf(keys)]
   const newKeys = unionExcept(retiredOrInUse, kept.lockout?.newKeys, other.lockout?.newKeys)
-  // *Strays* are further old keys of the person, such as those that only her lost device used.
-  // Whoever has that device may have them, so the lockout asks the owner to drop them too.
+  // *Strays* are further old keys of the person, such as those that her laptop had and her new
+  // keyring lacks. Whoever has the lost device may have them, so the lockout asks the owner to drop
+  // them too.
   const strays = unionExcept(retiredOrInUse, kept.lockout?.strays, other.lockout?.strays)
   return {
     keys,
