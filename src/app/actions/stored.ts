@@ -3,7 +3,9 @@
  * that the back ends agree on) and its *answer* (the result for the device). See `README.md`.
  *
  * A device's *inbox* is its stored queue of actions. A *claim* is a unique name, such as a seat,
- * that an accepted action takes or releases.
+ * that an accepted action takes or releases. A back end carries an accepted action out by calling
+ * the app's `apply` with the plan. That work is made of *steps*, such as the update of an entry,
+ * which do not take effect again if a crash makes `apply` run twice.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { md5 } from '../../dynamo/core/bytes/hash.ts'
@@ -28,9 +30,13 @@ export interface StoredAction {
    */
   readonly waitsFor?: readonly string[]
   /**
-   * Is set if the servers may have the action without the work that it waits for, as after the
-   * import of a device's backup. Back ends then run neither it nor those behind it, until its page
-   * has written the inbox again. The flag is set when an inbox is read, and is never stored.
+   * Is set if the servers may have the action without the work that it waits for. Back ends then
+   * run neither it nor those behind it, until the device has written its inbox again.
+   *
+   * The flag is never stored. It is derived when an inbox is read, in two cases:
+   * - The action has `waitsFor`, and the inbox was imported from a backup of the device, which has
+   *   no uploads (`inbox-value.ts`).
+   * - The action has the field `held`, with which 0.4.0 sent it ahead of that work (`fromHeld`).
    */
   readonly isBlocked?: true
   /**
@@ -42,15 +48,20 @@ export interface StoredAction {
   /**
    * Is set if the device has put the action back into its inbox, because a restore of the servers
    * has lost its answer (`app/policy/action-journal.ts`). The action may have run already, so a
-   * back end that has to decide it again refuses it with `lostReason`. The value is the action's
-   * name, because 0.10.0 and earlier stored such an action with an empty `name`.
+   * back end that has to decide it again refuses it with `lostReason`.
+   *
+   * The value is the action's name. Releases up to 0.10.0 stored the name only here. They left
+   * `name` empty, so that an older back end, which did not know `lost`, would refuse the action
+   * too.
    */
   readonly lost?: string
   /**
-   * Is set for a *stub*: an answered action whose input has been removed from the inbox
-   * (`inbox-value.ts`). The value says who wrote the inbox in which the stub was found: a back end,
-   * or the device (`'page'`). If both have written the inbox at the same time, the merge needs that
-   * to prefer the device's version.
+   * Is set for a *stub*: an answered action whose input has been removed from the inbox. The value
+   * says who wrote the inbox in which the stub was found: a back end, or the device (`'page'`).
+   *
+   * If both have written the inbox at the same time, `mergedInbox` (`inbox-value.ts`) tells their
+   * versions apart by this field, and keeps the device's. Otherwise a refusal that Ada has
+   * dismissed offline would come back with the back end's stub.
    */
   readonly stub?: 'back end' | 'page'
 }
@@ -99,7 +110,7 @@ export type Decision = Refused | Accepted
 
 export interface StoredAnswer {
   readonly refusal?: Refused['refusal'] | undefined
-  /** The entries that the steps have updated. */
+  /** The collection entries that the action's steps have updated. */
   readonly changed: readonly (readonly [list: string, id: string])[]
   /** The input of a refused action, once it has left the inbox. */
   readonly moved?: { readonly input: unknown } | undefined

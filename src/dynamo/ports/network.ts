@@ -62,11 +62,18 @@ export interface Obstacle {
   readonly message: string
 }
 
-/** What tells the peers of one cluster from all others on a LAN. */
+/**
+ * What tells the peers of one cluster from all others on a LAN. They announce themselves by mDNS
+ * under names that are derived from these fields.
+ */
 export interface LanCluster {
   readonly cluster: string
-  /** The keys that follow from the secrets. */
+  /**
+   * One key pair for each of the cluster's secrets, derived from that secret. A secret is the
+   * password that the members share, and there are two while one replaces another.
+   */
   readonly clusterKeys: readonly Identity[]
+  /** The ids of the keys that may sign the cluster's tickets. */
   readonly authorities: readonly PeerId[]
 }
 
@@ -94,11 +101,12 @@ export interface Refusal {
   readonly isGuest: boolean
 }
 
-/** Callbacks of the network. They must not throw. */
+/** The callbacks by which the network calls its peer. Only `frame` may throw. */
 export interface NetworkHandlers {
   /**
-   * This peer's hello, opaque to the network. The dialler sends its hello first; the listener
-   * replies after admitting the dialler, and only the listener passes the `admitted` peer.
+   * Returns this peer's hello, which is opaque to the network. The end that has dialled sends its
+   * hello first, and calls this without an argument. The listening end replies once it has admitted
+   * the dialler, whose id it passes as `admitted`.
    */
   hello(admitted?: PeerId): Uint8Array
   /**
@@ -130,11 +138,16 @@ export interface NetworkHandlers {
    * others, wanted ones included.
    */
   distant(peer: PeerId): readonly string[] | undefined
-  /** The addresses of another durable member; none for anybody else. @default none */
+  /**
+   * The addresses of `peer` if it is another durable member, which is also called an *edge* server.
+   * For anybody else the list is empty.
+   * @default none
+   */
   edgeAddresses?(peer: PeerId): readonly string[]
   /**
-   * The admitted peers that are clients. They have their own limit, and cannot be reached through
-   * this peer's relay.
+   * The admitted peers that are clients. Their connections do not count towards the network's
+   * `connectionsMax`, because the protocol limits them by `clientsMax`. A member may relay
+   * connections to peers that cannot be dialled directly, but it does not do so for a client.
    * @default none
    */
   readonly clients?: { has(peer: PeerId): boolean }
@@ -168,7 +181,10 @@ export interface Network {
    * the network starts degraded.
    */
   start(handlers: NetworkHandlers): Promise<void>
-  /** Says goodbye, closes connections and stops. Stopping twice is fine. */
+  /**
+   * Tells the connected peers that this one is going, closes the connections and stops. Stopping
+   * twice is fine.
+   */
   stop(): Promise<void>
   /**
    * Queues one message; `encode` is called at once and writes it into the outgoing batch. A distant
@@ -176,7 +192,7 @@ export interface Network {
    * not distant, or its queue is full: the message is lost, as the port allows.
    */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
-  /** Spreads `bytes` to all peers of the cluster's topic, best effort. */
+  /** Spreads `bytes` to the cluster by gossip, best effort. They arrive at the handler `gossip`. */
   publish(bytes: Uint8Array): void
   /**
    * Replaces the set of peers to stay connected to; redials them for ever. Connections to distant
@@ -191,6 +207,9 @@ export interface Network {
   addresses(): readonly string[]
   /** Cuts (true) or restores (false) all traffic: what a demo page's "cut the network" does. */
   cut(isCut: boolean): void
-  /** Says goodbye with what can be sent synchronously; for `pagehide`. */
+  /**
+   * Tells the connected peers that this one is going, as far as that can be sent synchronously. A
+   * page calls it on `pagehide`.
+   */
   goodbye(): void
 }

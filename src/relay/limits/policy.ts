@@ -5,24 +5,30 @@
 import { addressBytesMax, joinAddressesMax } from '../../dynamo/core/limits.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 
-/** Past a limit, a peer is refused and told why. An address is an IPv4 address, or an IPv6 /64. */
+/**
+ * Past a limit, a peer is refused and told why. An address is an IPv4 address, or an IPv6 /64. A
+ * topic is the name under which the peers of one cluster find each other at the relay.
+ */
 export interface RelayLimits {
   /**
-   * Connected peers in all. The WebSockets and the long polls of mailboxes each have the same limit
-   * again. In a Worker it counts for each topic and each mailbox, and not in all.
+   * Connected peers in all. The same number also limits the WebSockets of mailboxes, and their long
+   * polls. Each of the three is counted by itself. In a Worker the limit is for each topic and each
+   * mailbox, and not for the whole relay.
    * @default 4096
    */
   readonly connectionsMax: number
   /**
-   * Connected peers of one address. An address may also have as many requests at once, as many
-   * WebSockets for mailboxes, and as many long polls. A roster's WebSocket counts as a long poll.
-   * Past that, viewers ask every few seconds, and members every 30. In a Worker it counts for each
-   * topic and each mailbox.
+   * Connected peers of one address. The same number also limits the address's requests under way,
+   * its WebSockets for mailboxes, and its long polls. Each of the four is counted by itself, and a
+   * roster's WebSocket counts as a long poll. A page that gets no WebSocket or long poll asks for
+   * news instead: a viewer every few seconds, and a member every 30 seconds. In a Worker the limit
+   * is for each topic and each mailbox.
    * @default 256
    */
   readonly addressConnectionsMax: number
   /**
-   * Topics in all. A cluster has one for each of its secrets. A Worker has no such limit.
+   * Topics in all. The peers of a cluster find each other under one topic for each of its secrets.
+   * A Worker has no such limit.
    * @default 4096
    */
   readonly topicsMax: number

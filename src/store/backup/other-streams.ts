@@ -3,10 +3,10 @@
  * (`README.md`). A restore merges all streams, so a server's backup is not "ok" while another
  * stream is broken.
  *
- * A stream has numbered *segments* of commits, and *snapshots*, whose rows lie in *blocks*. It is
- * complete if it has its last snapshot, and all segments since. `maintenance.ts` calls `damageIn`
- * at each verification. The header of a stream's last segment says who writes it (`holder`), and
- * whether it has ever had a snapshot (`hasBase`).
+ * A stream has numbered *segments* of commits, and *snapshots* of all rows. A snapshot's rows are
+ * cut into *blocks*. All of this is stored as *objects*, the files of a bucket, and one object can
+ * hold several blocks. A stream is complete if it has its last snapshot, and all segments since.
+ * `maintenance.ts` calls `damageIn` at each verification.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { names } from './format.ts'
@@ -14,8 +14,9 @@ import type { LeaseCandidate } from './lease.ts'
 import { hasSegments, lastSegmentOf, type ListedStream } from './listing.ts'
 
 /**
- * Returns true if the objects' names show no gap. The stream may still lack the last objects of a
- * snapshot's blocks, because only its writer knows how many objects those blocks have filled.
+ * Returns true if the names of the stream's objects show no gap. Of the objects with the snapshot's
+ * blocks, only the first is looked for, because only the stream's writer knows how many there are.
+ * So a stream that lacks a later one still looks whole.
  */
 function looksWhole(stream: ListedStream): boolean {
   const snapshot = stream.snapshots.at(-1)
@@ -35,9 +36,13 @@ export async function damageIn(
 ): Promise<StoreError | undefined> {
   for (const listed of others.filter(stream => !looksWhole(stream))) {
     const head = await sealed.lastHead(listed)
-    // Three kinds of stream are not reported: a *retired* one, which no restore of the present
-    // needs, one that has never had a snapshot, and one that this server has taken over, and is
-    // about to retire.
+    // `head` is the header of the stream's last segment. Three kinds of stream are not reported:
+    // - It is *retired*: another stream has all its data, so a restore of the latest state skips
+    //   it.
+    // - It has never had a snapshot (`hasBase`). A restore then leaves it out with a warning, and
+    //   does not fail.
+    // - This server is its `holder`. A server that starts from a restore takes over all streams. It
+    //   writes one, and retires the others once it has sent a snapshot.
     if (head?.mark === 'retired' || head?.hasBase === false || head?.holder === self.holder)
       continue
     // The stream's writer merges small objects into larger ones. A listing that runs meanwhile can

@@ -38,13 +38,24 @@ const bytesPerKey = 4096
 /** The most teams that are remembered in `teamsOfThatName`. */
 const namesakesMax = 20
 
+/** What the operator has selected on the command line. */
 export interface Wanted {
+  /**
+   * The names that a backup may have: the running peer's `cluster`, or its `firstCluster`. A group
+   * gets a new cluster name when its link is replaced, and `firstCluster` is the name that it had
+   * under its first link.
+   */
   readonly clusterNames: ClusterNames
   /** The team whose members are wanted too. */
   readonly team: string | undefined
-  /** The list that was named, which may be a collection that has only scopes. */
+  /**
+   * The list that the operator has given with `--list`, or the list of her `--key`. She may have
+   * typed `tasks` although all items are in its scopes, such as `tasks:home`.
+   */
   readonly list?: string | undefined
+  /** True for a selected key. */
   readonly hasKey: (key: Uint8Array) => boolean
+  /** True for a list from which keys are selected. */
   readonly hasList: (list: string) => boolean
 }
 
@@ -67,8 +78,8 @@ export class SavedData {
    */
   readonly teamsOfThatName: Set<string> = new Set()
   /**
-   * A list of the form `LIST:scope` that the backup has, where LIST is the list that was named. If
-   * the backup has nothing of LIST itself, the error message suggests this one.
+   * A scope of `Wanted.list` that the backup has, such as `tasks:home` for `tasks`. If the backup
+   * has nothing of `tasks` itself, the error message suggests this scope.
    */
   scope: string | undefined
   /** When the newest of the backups was taken. */
@@ -106,6 +117,7 @@ export class SavedData {
 
   /**
    * Counts one more key, whose value has `bytes`, towards the memory limit, and throws beyond it.
+   * The memory that the key takes is only estimated.
    */
   reserveMemory(bytes: number): void {
     this.#bytes += bytesPerKey + 3 * bytes
@@ -192,8 +204,12 @@ export function listOf(key: Uint8Array): string | undefined {
 }
 
 /**
- * Returns the concurrent values of a record. A backup splits a large record into parts, of which
- * the last has only the sizes of the values. A sibling that has only a size is left out.
+ * Returns the concurrent values of a record.
+ *
+ * A backup splits a large record into parts. The first parts have the values, and the last repeats
+ * all siblings with only their sizes. `#add` merges the parts, so the records in
+ * `SavedData.records` have all their values. But `#isOfMembers` passes single parts, and there a
+ * sibling that has only a size is left out.
  */
 export function siblingsIn(record: StoredRecord): Siblings {
   return maximalSiblings(record)

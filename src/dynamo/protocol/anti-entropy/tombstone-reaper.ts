@@ -9,18 +9,25 @@
  * stays.
  *
  * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the
- * key. Other peers may still hold the value, so each owner keeps a *grave*, a small record of
- * the delete by which it recognises that value later (`replica/graves.ts`).
+ * key. Still, copies of the key may arrive after the reaping, so an owner remembers the delete in
+ * two ways:
+ * - A *grave* is a small row on the disk (`replica/graves.ts`). By it the owner recognises the
+ *   deleted value, which other peers may still hold.
+ * - `reaped` is in memory, and lasts only a short while (`replica/reaped-keys.ts`). By it the owner
+ *   ignores the tombstone itself, which an owner that has not dropped it yet may send again.
  *
  * Full replication is the exception to waiting for an absent owner. There every member is an owner,
  * and nearly always one is away, so the owners that are online reap without it. When that owner
  * returns with the tombstone, the others store it, and reap it again together.
  *
  * The code calls the first phase the *question*, and the second the *order*. The *tombstone index*
- * has a row for each delete, sorted by the delete's time. A delete is *undated* if its peer was cut
- * off, and so did not know the cluster time. Its age is unknown, so a peer counts the grace period
- * from the moment when its own sweep first finds the delete. It counts by `time.counted`, the time
- * that has passed at this peer, which does not jump to the cluster time of other members.
+ * has a row for each delete, sorted by the delete's cluster time.
+ *
+ * A delete is *undated* if its peer was cut off, and so did not know the cluster time. Its age is
+ * unknown, so a peer counts the grace period from the moment when its own sweep first finds the
+ * delete. Cluster time would not do for that count: it jumps forward when the peer meets a member
+ * that is ahead, which could end the grace period at once. So the peer uses `time.counted`, which
+ * has no such jumps.
  */
 import { isMoveTombstone } from '../../core/move-traces.ts'
 import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
@@ -98,9 +105,11 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
       })
       if (rows === undefined) return
       const old = rows.filter(({ key }) => this.#isOld(parseTombstoneKey(key)?.atMs ?? undated))
-      // The sweep goes on only after a full page of old rows. Otherwise this is `undefined`.
+      // The index is sorted by time, so more old rows can follow only if this whole page was old.
+      // Otherwise `#sweptUntil` becomes `undefined`, and this page is the sweep's last.
       this.#sweptUntil = old[reapBatchMax - 1]?.key
-      // These tombstones were reaped here, but another peer has turned out to hold them still.
+      // These tombstones were reaped here, but another peer has turned out to hold them still. So
+      // the owners are asked once more to drop them.
       const again = this.dependencies.reaped
         .takeHeldElsewhere()
         .filter(({ key }) => this.#leadsReaping(key))
@@ -161,10 +170,13 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * True for a tombstone that was reaped here before, and that a returning member has brought back.
-   * It is due at once. If it had to age again, Ben might get it from this peer meanwhile, and bring
-   * it back after the next reaping. Members that are never all online together would so pass it
-   * around for ever.
+   * True if this full replica has a grave for the key's tombstone. It has then reaped the tombstone
+   * before, and a returning member has brought it back. Such a tombstone is due at once.
+   *
+   * That matters for an undated delete. It gets a new index row when it is stored again, so its
+   * grace period would begin anew. Say that Ada has reaped it, and Cy brings it back. While Ada
+   * waits, Ben gets it from her, and goes offline. She reaps it, and then Ben brings it back.
+   * Members that are never all online together would so pass it around for ever.
    */
   *#wasReaped(key: Uint8Array): Task<boolean> {
     const { graves, replica } = this.dependencies

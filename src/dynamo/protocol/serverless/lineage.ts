@@ -9,8 +9,10 @@
  * A partition counts as received only if it comes from a peer that has received it too, back to the
  * founder of the ring. So it stays orphaned at later owners, until Ada, Ben or Cy is back.
  *
- * The unreceived partitions are stored in one row. A peer that has finished handing its copies over
- * sends a `transfer-done`, which lists the partitions that it has not received itself.
+ * The unreceived partitions are stored in one row. A new peer has no such row, so it begins like a
+ * founder, with every partition counting as received. That is corrected if it finds an older ring.
+ * A peer that has finished handing its copies over sends a `transfer-done`, which lists the
+ * partitions that it has not received itself.
  */
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -85,8 +87,9 @@ export class Lineage extends Machine<LineageDependencies> {
    * only if it owned the partition before the change, or is still handing it over. All other
    * partitions become unreceived, so that if this peer comes to own one, it must be given it first.
    *
-   * Call this before `transfer` is told of the change. The change begins a new pass, and until that
-   * pass is planned, `transfer.mayOwe` is true for every partition.
+   * Call this before `transfer` is told of the change. `transfer` then has to work out anew which
+   * partitions it must send, and until it has done so, `transfer.mayOwe` is true for every
+   * partition.
    */
   ringChanged(): void {
     const { routing, membership, transfer } = this.dependencies
@@ -136,20 +139,23 @@ export class Lineage extends Machine<LineageDependencies> {
   }
 
   /**
-   * Returns true if this newcomer has found an older ring, and so has received nothing yet. Until
-   * it learns of the others, a newcomer is alone in its ring and owns every partition. That does
-   * not mean that it has their data.
+   * Returns true if this newcomer has found an older ring, so that all partitions must be marked as
+   * unreceived. The usual rule of `ringChanged` would mark none. It takes a partition that this
+   * peer owned before the change to be here, and a newcomer owns every partition while it is alone
+   * in its view, although it has none of their data.
    *
-   * A newcomer that meets its peers at a relay cannot know whether a ring exists, so it starts as
-   * the founder of its own. Ada and Ben may both do so at about the same time. If each then took
-   * the other's ring for the older one, neither would ever count as having received anything. So
-   * the other ring counts as older only if one of these holds:
-   * - This peer has the status `joining`, and so has not started as a founder.
+   * Not every ring that a newcomer finds is older. One that was given the option `join` knows that
+   * a ring exists, and starts with the status `joining`. One that only meets its peers at a relay
+   * cannot know that, so it starts as the founder of its own ring. Ada and Ben may both do so at
+   * about the same time. If each then took the other's ring for the older one, neither would ever
+   * count as having received anything. So the other ring counts as older only if one of these
+   * holds:
+   * - This peer is `joining`, and so is no founder.
    * - At least N other members may have owned partitions.
    * - A member has left that ring, or was evicted.
    *
-   * Otherwise the other ring has fewer than N owners and has lost none, so each of them still holds
-   * every partition.
+   * Otherwise the other ring has fewer than N owners and has lost none. Each of them still holds
+   * every partition, so none is orphaned, and this peer may go on counting all as received.
    */
   #hasFoundOlderRing(predecessors: readonly MemberRecord[]): boolean {
     const { routing, membership } = this.dependencies

@@ -1,11 +1,14 @@
 /**
  * The guest's side of an invitation. Two links are involved. The *invitation* is a link that admits
- * one person, by giving her the *group's link*, which has the secret that the members share.
+ * one person, by giving her the *group's link*. The code calls the group's link `invite`. It has
+ * the secret that the members share, the group's relays, and the id of its owner. That owner signs
+ * the *roster*, which lists the group's people and announces each new link.
  *
- * Ada has invited Ben. The invitation is a compare-and-swap *register* at a relay
- * (`invitation-register.ts`), in which Ada has left an *offer* with the group's own invite link.
- * Ben's device reads the offer, and replaces it by a *claim* with his public key. Then nobody else
- * can use the invitation. It takes three steps:
+ * Ada has invited Ben. The invitation leads to a compare-and-swap *register* at a relay
+ * (`invitation-register.ts`), in which Ada has left an *offer* with the group's link. Ben's device
+ * reads the offer, and replaces it by a *claim* with his public key. Then nobody else can use the
+ * invitation. When an owner next opens the group, her device reads the claim, and adds Ben to the
+ * roster. Ben's device takes three steps:
  *
  * 1. Store the claim, Ben's key pair and the group's link on the device, as a *pending claim*.
  * 2. Write the claim by a compare-and-swap. The device goes on only if the register has this claim.
@@ -59,8 +62,9 @@ export async function acceptInvitation(
   host: PeopleHost,
   { secret, relay }: InvitationFields
 ): Promise<string> {
-  // `guest` is not Ben's own key. It is the invitation's key pair, which is derived from the secret
-  // in the link, and its id is the invitation's id.
+  // Both are derived from the secret in the invitation. `access` is the secret for reading and
+  // writing the register. `guest` is the invitation's key pair, and not Ben's own. It decrypts the
+  // offer and signs the claim, and its id is the invitation's id.
   const { guest, access } = secretsOf(secret)
   const register = new InvitationRegister(host, { access, relay })
   const joined = (await host.groups.read()).find(group => hasJoinedBy(group, guest.id))
@@ -81,9 +85,11 @@ export async function acceptInvitation(
     if (host.environment.wallMs() >= terms.expiresAtMs) throw endedError('expired')
     // A person who is in the group claims with her present key, and anybody else with a new one.
     const key = standing.kind === 'present' ? ownKeyIn(standing.group) : undefined
-    // Anybody can make an offer, so Ben does not take its word for the owner and the relays of a
-    // group that he was removed from. `standingOf` has read them in the group's *roster*, the
-    // owners' signed announcement of its link, and those values replace the offered ones.
+    // If Ben was removed from this group, he does not take the offer's word for its owner and
+    // relays. Eve could offer him the group's link with herself as the owner, and his device would
+    // then follow her rosters. So `standingOf` has taken both from the group's signed roster, and
+    // its `invite` is used in place of the offered one. `replaces`, also from the roster, has the
+    // ids of the group's earlier links, from which his device must bring no edits along.
     const confirmed = standing.kind === 'removed' && {
       invite: standing.invite,
       replaces: standing.replaces
@@ -110,10 +116,11 @@ export async function resumeClaims(host: PeopleHost): Promise<void> {
 }
 
 /**
- * Writes this guest's claim again if the relay has lost it, and no owner has seen it yet, which the
- * roster shows by listing the invitation as open. Without the claim, no owner would add the guest
- * to the roster. Call it only while the group's link is current, so that a removed person's page
- * makes no request.
+ * Writes this guest's claim again if the relay has lost it. An owner adds the guest to the roster
+ * only when she reads that claim, so it is needed for as long as the roster lists the invitation as
+ * open.
+ *
+ * Call it only while the group's link is current, so that a removed person's page makes no request.
  */
 export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
   const group = await groupWithId(host, id)
@@ -189,6 +196,9 @@ function ownKeyIn(group: KnownGroup): KeyPair | undefined {
 /**
  * Step 1. Two tabs that open one invitation share one pending claim and its key, so whichever tab
  * wins the compare-and-swap has won it for both.
+ *
+ * `token` is a secret from inside the offer. The claim is authenticated with it, which shows the
+ * owners that its writer has opened the offer. `name` is what the inviter has called the guest.
  */
 async function storePending(
   host: PeopleHost,

@@ -78,8 +78,9 @@ const lossesMax = 1024
 
 export class CachedCopies {
   /**
-   * Is called when a write fails. A device that owns nothing writes little else, so this is how it
-   * learns that its storage is gone.
+   * Is called when a write of the cache fails. A device that owns no partition stores no replicas,
+   * so most of its disk writes are the cache's. Without this call it might not notice that its
+   * storage is gone.
    */
   onFailure: ((error: unknown) => void) | undefined
   /** Is called when a list has lost an item, for whatever reason. */
@@ -159,14 +160,18 @@ export class CachedCopies {
     return Math.min(this.#bytesMax, Math.floor((this.#storage.status().bytesMax ?? Infinity) / 2))
   }
 
-  /** Says which copies are needed more than others. The sets may change later. */
+  /**
+   * Tells the cache which copies to spare in an eviction. `needs` has three sets of names: the
+   * watched keys, the watched lists and the offline lists. The cache keeps the sets themselves, so
+   * it sees the caller's later changes to them.
+   */
   need(needs: Partial<Needs>): void {
     this.#index.needs = { ...this.#index.needs, ...needs }
   }
 
   /**
-   * Call when the key or list with this name has left one of the sets that were given to {@link
-   * need}.
+   * Call when the key or list with this name is no longer watched or kept offline, and so has left
+   * one of the sets of {@link need}.
    */
   release(name: string): void {
     this.#droppedWhileWatched.delete(name)
@@ -259,11 +264,16 @@ export class CachedCopies {
   }
 
   /**
-   * Call before caching a value that somebody else has written. Say that a device has all messages
-   * of a chat up to 99, and then reads number 199 alone. The list has evidently changed, so the
-   * span that contains the new item can no longer count as complete. It is shortened to end just
-   * before that item. That is not needed within the `current` spans, where a live feed brings every
-   * new item.
+   * Call before caching a value that somebody else has written. If the item is new here, the
+   * complete span around it is shortened to end just before it.
+   *
+   * Say that Ada has cached a whole chat, which ends at message 99, and later reads message 199
+   * alone. If her span still covered the whole list, she would be shown 199 right after 99, as if
+   * nothing lay between. The shortened span still covers the places of 100 to 198, but what it says
+   * is true: at some moment the chat ended at 99. A range that includes 199 no longer counts as
+   * complete.
+   *
+   * Nothing is shortened within the `current` spans, where a live feed brings every new item.
    */
   recordArrival(key: Uint8Array, current: readonly Span[]): void {
     const name = toMapKey(key)
@@ -290,8 +300,8 @@ export class CachedCopies {
     const key = cursorKey(list)
     const mark = cursorMarkKey(list)
     const isIntact = this.guard(list)
-    // Keeping the cursor's mark may evict the mark itself or an item of the list. The cursor is
-    // then deleted too.
+    // The mark takes space like any copy. If the cache is full, storing it may evict an item of the
+    // list, or even the new mark. The cursor is then deleted too.
     if (cursor !== undefined) this.keep(mark, emptyRecord)
     if (cursor === undefined || !isIntact() || !this.has(mark)) {
       if (this.has(mark)) this.forget(mark)

@@ -3,19 +3,24 @@
  * It gives the entry a sequence number, and links it to the earlier entries that its writer has
  * seen, so that it supersedes them.
  *
- * Normally a write supersedes another by having that write's *dot*, its event in the version
- * vector, in its context. But only a coordinator mints a *real* dot. Say that Ada writes "milk"
- * offline, and then changes it to "tea". "Milk" has only a *provisional* dot, a local placeholder
- * that means nothing to the key's owners (`provisional.ts`). So the entry for "tea" drops that dot
- * from its context, and lists the request id of "milk" in `follows`.
+ * A write says in `seen` what its writer has read. `seen.context` is the version vector, and
+ * `seen.writes` lists the latest of those writes, each with its request id and its *dot*, its event
+ * in the vector. Normally a write supersedes another by having that write's dot in its context. But
+ * an entry of the outbox may not have its dot yet, so this file meets three kinds of dot:
  *
- * An entry learns its real dot from the acknowledgement, which it keeps as its `receipt`. A change
- * feed may show the write with that dot even earlier, which is called an *echo*.
- *
- * An entry may also have a *backup dot* (`backup-dots.ts`). If Ada exports her data while "milk" is
- * unsent, the export needs a dot for it, and makes one up. That dot is added to the entry's
- * context, so that it reaches the key's owners with the write. Otherwise a later import would take
- * the exported "milk" for a concurrent write, and show it beside "tea".
+ * - The *real* dot is minted by a coordinator. The entry learns it from the acknowledgement, which
+ *   it keeps as its `receipt`. If a change feed shows the write with its real dot before that, this
+ *   is called an *echo*.
+ * - A *provisional* dot is a local placeholder that means nothing to the key's owners
+ *   (`provisional.ts`). Say that Ada writes "milk" offline, and then changes it to "tea". She has
+ *   seen "milk" under its provisional dot. So the entry for "tea" drops that dot from its context,
+ *   and lists the request id of "milk" in `follows` instead.
+ * - A *backup* dot is made up for the copy of an unsent write in an export (`backup-dots.ts`). If
+ *   Ada exports her data while "milk" is unsent, the same write ends up under two dots: the backup
+ *   dot in her file, and the real one at the owners. A later import would take the file's "milk"
+ *   for a concurrent write, and show it beside "tea". So the export adds the backup dot to the
+ *   context of "milk" itself. The write then supersedes its own exported copy, as does every write
+ *   that replaces it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -93,9 +98,11 @@ export class EntryMaker {
     )
     for (const other of seenEntries) entry.inherit(other)
     // `follows` lists the writes that the new entry supersedes by request id. First come the seen
-    // entries that have no real dot yet, latest first. They are never cut off. Then come, as far as
-    // `supersededWritesMax` allows, the ids that the writer's context names without a dot, and the
-    // ids that the seen entries follow in their turn.
+    // entries that are not acknowledged yet, latest first. All of those are listed, however many
+    // they are, because the id is what links the new entry to them: when one is acknowledged, its
+    // real dot joins the context of each entry that names it. Then come, as far as
+    // `supersededWritesMax` allows, the ids that `seen.writes` has without a real dot, and the ids
+    // that the seen entries follow in their turn.
     const undotted = seenEntries
       .flatMap(({ request, receipt }) => (receipt === undefined ? [request] : []))
       .reverse()
@@ -110,10 +117,11 @@ export class EntryMaker {
   }
 
   /**
-   * Returns a copy of the entry under a fresh request id. The outbox needs that when an entry
-   * replaces earlier unsent edits, and the app has chosen the entry's id. The owners may know that
-   * id already, and would then drop the write as a retry, together with the edits that it has
-   * replaced. `rebasing.ts` also calls this, to split a write in two.
+   * Returns a copy of the entry under a fresh request id. When a new write contains earlier unsent
+   * edits, the outbox drops those, and sends only the new write. If the app has chosen that write's
+   * id, the owners may know the id already. They would ignore the write as a retry, and the earlier
+   * edits would be lost with it. So the outbox sends such a write under a fresh id. `rebasing.ts`
+   * also calls this, to split a write in two.
    */
   withFreshRequestId(entry: OutboxEntry): OutboxEntry {
     const { protocol, random } = this.#dependencies
