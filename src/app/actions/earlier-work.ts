@@ -11,9 +11,11 @@
  * - A part with a `name` has a durable queue, such as file uploads. Its kind is stored in the
  *   action, and the outbox holds the action back until the part has sent its work.
  *
- * So an action stores a list of what it waits for. Besides plain kinds, that list can have strings
- * with a prefix from `awaited`: `inTab` for a part that has not finished its hand-over in time, and
- * `founding` for the creation of a team.
+ * An action stores a list of names for what it waits for. There are three forms, of which two have
+ * a prefix from `../policy/awaited.ts`:
+ * - A plain kind, such as `file`, names a part with a durable queue.
+ * - `@tab ` and a kind names a part that has not finished its hand-over in time.
+ * - `@founding ` and an id names an earlier action that creates a team.
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -49,9 +51,10 @@ export class EarlierWork {
   }
 
   /**
-   * Resolves when the work that only this tab has, such as typed text, is in the outbox. If a part
-   * of the app's own takes longer, this resolves earlier, with that part's kind, so that the action
-   * is stored and goes on waiting for the part.
+   * Resolves when the work that only this tab has, such as typed text, is in the outbox. A part
+   * that the app has defined gets only `handOverMs` for that. The result has a name with the prefix
+   * `@tab ` for each kind of part that has not finished. The action is stored with those names, and
+   * goes on waiting for those parts in the outbox.
    */
   async handedOver(signal: AbortSignal): Promise<readonly string[]> {
     // A part has a `name` only if a store keeps its work through reloads.
@@ -100,9 +103,10 @@ export class EarlierWork {
  * Offline, Ada creates the team "trip", adds a report to it, and sends the action "submit". She can
  * write to a team that no server knows yet, because her ticket has one grant for all teams that she
  * creates. But say that Ben has meanwhile removed her from "flat", which she created too. That
- * grant would still let her into "flat", so it is withdrawn (`teams/README.md`). Her report is then
- * refused until the creation of "trip" has made her a member, and "submit" would arrive without the
- * report. So "submit" waits for that creation.
+ * grant would still let her into "flat", so it is withdrawn (`teams/README.md`). The servers then
+ * refuse her report, and "submit" would arrive without it. Once the creation of "trip" has made her
+ * a member, her device sends the report again by itself. So "submit" waits for the answer to that
+ * creation.
  */
 export function foundingsAmong(
   earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]

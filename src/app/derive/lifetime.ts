@@ -62,7 +62,10 @@ export class Lifetime {
     for (const check of this.#waiters) check()
   }
 
-  /** Waits for a condition, or until the time is over. Rejects with `ERR_CLOSED` at the end. */
+  /**
+   * Waits until the condition holds, or `timeoutMs` has passed. Rejects with `ERR_CLOSED` if the
+   * derivation has ended.
+   */
   async until(condition: () => boolean, timeoutMs?: number): Promise<void> {
     const isOver = (): boolean => this.signal.aborted || condition()
     if (!isOver()) {

@@ -7,10 +7,12 @@
  *   (a transactional outbox), from which a back end's *worker* takes it and calls the collection's
  *   *hook*, the app's trigger.
  * - A record of the write's *depth*, which is the number of hooks in a row that have led to the
- *   write. It stops endless loops that pass through a *derived list*, a materialized view
- *   (`../derive/hook-depth.ts`). Say that `totals` is derived from `orders`, and a hook on `totals`
- *   writes to `orders`. The new row of `totals` must inherit the depth of that write, so the depth
- *   is stored. A source such as `orders` is called *traced*, and only its writes get this record.
+ *   write. A limit on the depth stops endless loops. Such a loop can pass through a *derived list*,
+ *   which is a materialized view (`../derive/hook-depth.ts`). Say that `totals` is derived from
+ *   `orders`, and a hook on `totals` writes to `orders`. The new row of `totals` must inherit the
+ *   depth of that write, so the depth is stored. A collection is called *traced* if, like `orders`,
+ *   it leads to a hook through a derived list. Only the writes of traced collections get this
+ *   record.
  *
  * During a deploy, servers have different models. If this server's model cannot read a change, the
  * server does not write the history record, and leaves that to a worker, through the queue.
@@ -108,7 +110,9 @@ export class ChangeCapture implements WriteCapture {
   }
 
   /**
-   * Advances the clock to the time that a key or its record shows, so later changes sort after it.
+   * Advances the clock to the time that the key or the record shows, so that later changes sort
+   * after that write. It is called for each record that is replicated to this peer, and by the
+   * worker for the events that it finds in the queue after a start.
    */
   saw(key: Uint8Array, record?: StoredRecord): void {
     this.#clock.time = Math.max(this.#clock.time, this.#timeIn(key, record) || 0)
@@ -217,8 +221,10 @@ export class ChangeCapture implements WriteCapture {
     const { history, options } = collection
     if (history === undefined || options === undefined) return []
     try {
-      // Only another back end can have written with a newer model, whose values this model would
-      // record wrongly. A page's write has passed this model's validation.
+      // During a deploy, another back end may write with a newer model, whose values this model
+      // would record wrongly. Such a write is left to the queue. Two kinds of write are safe: this
+      // server's own, and a page's, which has passed this model's validation. Only a page's write
+      // has `grants`.
       const isOfOtherBackEnd = write.grants === undefined && write.client !== this.#peer.peerId
       const needsOtherModel =
         isOfOtherBackEnd &&
@@ -246,15 +252,17 @@ export class ChangeCapture implements WriteCapture {
     keepMs: number | undefined
   ): readonly CompanionWrite[] {
     const { sortKey, before, after, ...metadata } = change
-    // A page's write, and this server's own, need no newer model than this one. If such a change
-    // has a field that this model lacks, the app has dropped that field, and waiting for a deploy
-    // would not help.
+    // If a change has a field that a worker's model lacks, the worker usually waits for a deploy
+    // that brings the field. But a page's write has passed this model's validation, and this
+    // server's own write was made with this model. An unknown field in those is one that the app
+    // has dropped, and no deploy will bring it. `isUndeclared` tells the worker not to wait.
     const needsNoLaterModel = write.client === this.#peer.peerId || write.grants !== undefined
     const head = {
       ...metadata,
       keepMs: keepMs === Infinity ? forever : keepMs,
       hasHook: this.#hasHook(collection.name),
       isUndeclared: (needsNoLaterModel && exceedsModel(collection, change)) || undefined,
+      // Names this server if it has taken the write alone, while cut off from the others.
       island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined
     }
     const parts = encodeEvent(head, { before, after })

@@ -32,6 +32,10 @@ import type { JobDefinition } from './types.ts'
 
 export interface JobDependencies extends CallDependencies {
   readonly jobs: ReadonlyMap<string, JobDefinition<unknown>>
+  /**
+   * The running back ends. `id` names this one, and `goneInMs` is the time until another counts as
+   * gone.
+   */
   readonly group: Pick<BackEndGroup, 'id' | 'goneInMs'>
   /** The time by which jobs are due. A test moves it. */
   readonly nowMs: () => number
@@ -50,8 +54,8 @@ const pollMs = 1000
  */
 const runnerGraceMs = 30_000
 /**
- * For each strand, the id of the job that has ended here, so that the job does not run again if
- * recording its completion fails and is retried.
+ * For each strand, the id of the last job that this back end has run to its end. If recording the
+ * completion then fails, `runJob` is called again, and must not run the job a second time.
  */
 const completedJobIds = new WeakMap<Strand, string>()
 /** For each strand, the attempt of another back end that this one waits for. */
@@ -81,8 +85,9 @@ export function jobStartOf(
         'ERR_VALUE_TOO_LARGE',
         `The input of a job may have ${actionsBytesMax} bytes. Store the data, and pass its id.`
       )
-    // Without an id of the app's choice, the caller's `idOf` makes one from the job's name and
-    // input.
+    // If the app has chosen no id, the caller's `idOf` makes one from a digest of the job's name
+    // and input, and of whether it has a time. So an action that runs again arrives at the same id,
+    // and enqueues no second job.
     const idempotencyKey = chosenId || idOf(digestOf(name, [input, at === undefined]))
     const id = digestOf(name, idempotencyKey)
     const { user, depth } = currentAuthor() ?? {}
@@ -90,6 +95,7 @@ export function jobStartOf(
     // `depth` counts the hooks (triggers after a write) in a row that have led to this job, to
     // detect a loop. A delayed job, such as tomorrow's reminder, begins a new count.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
+    // Warns the app if a job has this id already, with another time or input.
     if (chosenId !== '' && !isDue) await reusedIds.check(name, dueAt as number, job)
     await enqueue(dependencies, strandNamed('job', name, id), dueAt as number, job)
   }

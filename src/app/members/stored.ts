@@ -22,7 +22,10 @@ interface Versioned {
   readonly version: number
 }
 
-/** A row of a team's list, under the hash of the user. A past member's row has only a version. */
+/**
+ * A row of a team's list. Its id is the hash of the user's name. A past member's row has only a
+ * version.
+ */
 export interface MemberRow extends Versioned {
   readonly user?: string
   readonly role?: string
@@ -66,7 +69,10 @@ export const userListName = reservedKeys.teamsOfUser
 export const erasingListName = reservedKeys.erasingTeams
 export const allTeamsListName = reservedKeys.allTeams
 export const aboutId = '@about'
-/** The version of this row of a user's list is her generation (`../model/ids.ts`). */
+/**
+ * The id of a special row in a user's list, whose field `version` holds her generation
+ * (`../model/ids.ts`).
+ */
 export const generationId = '@generation'
 export const actionName = teamsActionName
 /** The key of a team's state. The word `roster` in it is part of the stored format. */
@@ -96,9 +102,9 @@ export const erasingOf = (peer: Peer): CodecCollection<Versioned> =>
   versioned(peer, erasingListName)
 
 /**
- * The intent records of team changes. A back end that changes a team by its own call first stores
- * the team's id here. If it crashes midway, another back end finds the record, and finishes the
- * work.
+ * The intent records of team changes. When the app's server code changes a team directly, and not
+ * for a page's action, the back end first stores the team's id here. If that back end crashes
+ * midway, another back end finds the record, and finishes the work.
  */
 export const unsettledOf = (peer: Peer): CodecCollection<string> =>
   peer.collection(reservedKeys.unsettledTeams, { codec: json<string>(), merge: 'last-write-wins' })

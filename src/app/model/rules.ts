@@ -36,7 +36,10 @@ export interface TeamRules {
   readonly space?: SpaceBounds | undefined
 }
 
-/** The result of `defineTeams` or of `defineModel`. Only a model has objects, with limits. */
+/**
+ * The result of `defineTeams` or of `defineModel`. In a model, an access can also be an object,
+ * which has the limits of a role's writes.
+ */
 export interface AppRules extends Omit<TeamRules, 'roles' | 'private' | 'public'> {
   /** The roles in a team, by name. */
   readonly roles?: Readonly<Record<string, Rights<Access | 'manage'>>> | undefined
@@ -106,7 +109,10 @@ export function defineTeams<const Rules extends TeamRules>(rules: Rules): Rules 
   return rules
 }
 
-/** Checks a declaration once, and caches the result. A model brings its checked rules along. */
+/**
+ * Checks a declaration once, and caches the result. The result of `defineModel` is checked already,
+ * and has its rules under `checkedKey`.
+ */
 export function checkedRules(rules: AppRules): CheckedRules {
   const ofModel = Reflect.get(Object(rules), checkedKey) as CheckedRules | undefined
   const known = ofModel ?? checked.get(rules) ?? check(rules)
@@ -297,8 +303,8 @@ export function allows(
       'ERR_OPTIONS',
       "can takes 'read', 'add', 'edit', 'delete', or for a team 'manage'."
     )
-  // An entry's id ends in the name of its author, as in `x7~ada`. With the access `'own'`, Ada may
-  // add entries, and may change only those whose ids end in her name.
+  // In a collection with the access `'own'`, an entry's id ends in the name of its author, as in
+  // `x7~ada`. Ada may add entries, and may change only those whose ids end in her name.
   if (access === 'own') return entry === undefined ? verb === 'add' : userOfId(entry.id) === user
   return access === 'write' && rules.model?.allows(collection, user, role, question) !== false
 }

@@ -30,7 +30,7 @@ export interface WriteToValidate extends EntryChange {
   readonly collection: CheckedCollection
   readonly id: string
   readonly peerId: string
-  /** True if the entry would expire, and earlier than it did. */
+  /** True if the write gives the entry a time of expiry where it had none, or an earlier one. */
   readonly setsExpiry: boolean
   /** The fields that the collection had in earlier models. Only a server knows them. */
   readonly earlier?: readonly EarlierField[] | undefined
@@ -62,7 +62,8 @@ export function unknownSchemaOf({
   const version = collection.options?.version ?? 1
   if (effect.version() > version)
     return `The entry has version ${effect.version()}, and the server's model has ${version}.`
-  // In an earlier version, a field may have had another type.
+  // An entry of an earlier version needs no later model. It may differ from today's type only
+  // because that version's fields were different.
   if (effect.version() < version) return undefined
   const isDropped = (name = ''): boolean =>
     collection.dropped.has(name) || earlier.some(({ path }) => path.at(-1) === name)
@@ -285,7 +286,7 @@ function addErrorOf(limited: LimitedWrite): string | undefined {
   return conditionErrorOfWrite(limited, undefined)
 }
 
-/** The earlier models that had a field of this stored name, which the type no longer has. */
+/** What earlier models have declared about the top-level field of this stored name. */
 const earlierOf = ({ write }: LimitedWrite, name: string): readonly EarlierField[] =>
   write.earlier?.filter(({ path }) => isSameData(path, [name])) ?? []
 
@@ -323,9 +324,11 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
     !Object.hasOwn(Object(after) as object, name)
   const isReadOnly = (name: string): boolean => !hasField(edit, name) && !isDropped(name)
   let field = forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined)
-  // A role may not add or dismiss a conflict in a read-only field. The exception is an old tab's
-  // edit of the *original*, the entry in its old version: the app's `upgrade` then has another
-  // result, which may itself cause such a conflict.
+  // A role may not add or dismiss a conflict in a read-only field, with one exception. Say that
+  // Ben's old tab edits the *original*, the entry in its old version, and the app's `upgrade`
+  // computes a read-only field from what he has changed. A conflict in that field may then come
+  // from `upgrade`, and not from Ben. So the rule applies only if the write leaves the original as
+  // it was, or there is none.
   const contested = contestedFieldOf(effect, edit)
   if (contested !== undefined && isSameData(effect?.original('before'), effect?.original('after')))
     field ??= contested
@@ -333,8 +336,10 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
   // again while Ada has changed it offline, his later time would undo her change.
   if (edit !== true) field ??= effect?.statedFields(write.peerId).find(isReadOnly)
   if (field !== undefined) return `You may not change the field ${field}.`
-  // A value says which edits of other devices its writer has seen. If it claims later ones than the
-  // stored entry has, a merge would drop those edits when they arrive, read-only fields included.
+  // A value of a data type has a causal context, which says which edits of other devices its writer
+  // has seen. Say that Ben forges his context, to claim that he has seen Ada's next edit of a
+  // read-only field. When her edit arrives, a merge would take it for one that he has removed, and
+  // drop it. So a write may not claim edits of others that the stored entry lacks.
   if (effect?.speaksForOthers(write.peerId) === true)
     return 'Your change builds on edits of others that the server does not have.'
   return conditionErrorOfWrite(limited, before)

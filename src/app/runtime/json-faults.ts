@@ -79,6 +79,7 @@ class Scanner {
     if (character === '[' || character === '{') {
       if (this.#closers.push(character === '[' ? ']' : '}') > jsonDepthMax)
         return { kind: 'depth', offset }
+      // `true` is `mayClose`, because an array or an object may be empty.
       return this.#expect(character === '[' ? 'value' : 'name', offset + 1, true)
     }
     const numberEnd = endOf(NUMBER, text, offset)
@@ -128,10 +129,12 @@ export function placeOf(text: string, offset: number): string {
 }
 
 /**
- * True if JavaScript writes the same number again, as it writes `1.5` for `1.50`. A fraction may
- * also have the 17 digits with which C writes the same double, as `0.10000000000000001` for `0.1`.
+ * True if parsing these digits and printing the number gives the same decimal value, as `1.50`
+ * gives `1.5`. A fraction also passes if it is the 17 digits that C prints for a double, such as
+ * `0.10000000000000001` for `0.1`.
  */
 function roundTrips(digits: string): boolean {
+  // A double keeps any 15 decimal digits.
   if (digits.length <= 15 && !/e/i.test(digits)) return true
   const number = Number(digits)
   const decimal = decimalOf(digits)

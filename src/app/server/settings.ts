@@ -20,7 +20,9 @@ type Logger = NonNullable<PeerOptions['logger']>
 export interface Settings {
   readonly folder: string
   readonly cluster: string
+  /** The cluster's key, which gives access to everything. Without it, the folder's file is used. */
   readonly key: string | undefined
+  /** The authorities of `peer.authority`, whose tickets are accepted beside those of the key. */
   readonly earlierAuthorities: readonly string[]
   readonly join: readonly string[]
   /** The URLs of the app's machines. Each ends in `/mesh`. */
@@ -29,7 +31,11 @@ export interface Settings {
   readonly islandMs: number | undefined
   readonly filesBucket: FilesBucket | undefined
   readonly proxies: readonly string[]
+  /**
+   * True if the server may start without the app's earlier data, and let in devices that have it.
+   */
   readonly startAnew: boolean
+  /** How long the start waits for a folder that another process uses, or for another machine. */
   readonly folderWaitMs: number
   readonly backup: BackupSettings | undefined
   readonly logger: Logger
@@ -155,7 +161,10 @@ function islandMsOf(reader: OptionReader, machines: number): number | undefined 
 
 const variable = (name: string): string | undefined => anyVariable(`DYNAMESH_${name}`)
 
-/** A template for a container leaves a variable empty where it is not used. */
+/**
+ * Reads an environment variable. An empty one counts as not set, because a container's template
+ * leaves the variables empty that are not used.
+ */
 function anyVariable(name: string): string | undefined {
   const value = process.env[name]?.trim()
   return value === '' ? undefined : value

@@ -24,7 +24,7 @@ export interface TestAppOptions<
 > extends BackgroundOptions<Rules> {
   /** The result of `defineModel`. */
   readonly model?: Rules | undefined
-  /** In place of `model`, the result of `defineTeams`. */
+  /** The result of `defineTeams`, for an app that has no `model`. */
   readonly teams?: Rules | undefined
   /** Gives the app's actions, by name. @default none */
   readonly actions?: ((peer: Peer, teams: TeamServer<NoInfer<Rules>>) => Definitions) | undefined
@@ -65,7 +65,8 @@ export interface TestApp<
   settled(this: void): Promise<void>
   /**
    * Moves the clock of jobs and schedules forward, by milliseconds or to a date, and then waits as
-   * `settled` does. Each run on the way happens. `Date.now` stays as it is.
+   * `settled` does. Every job and schedule that falls due in between is run. `Date.now` stays as it
+   * is.
    *
    * @example await app.advanceClock(24 * 3_600_000)
    */
@@ -96,6 +97,10 @@ interface Cluster {
   stop(): Promise<void>
 }
 
+/**
+ * Implements `testApp`. The platform passes in `testCluster`, which starts the peers, and
+ * `namesUnder`, which finds the lists and keys under a prefix.
+ */
 export async function testAppOn<Rules extends AppRules, Definitions extends ActionDefinitions>(
   { namesUnder, testCluster }: { namesUnder: NamesUnder; testCluster: () => Promise<Cluster> },
   options: TestAppOptions<Rules, Definitions>
@@ -115,6 +120,7 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
   const cluster = await testCluster()
   const { server } = cluster
   const devices = new Map<string, Peer[]>()
+  // Ends the tickets of a user's devices, so that they fetch new ones with her present grants.
   const renew = (user: string): Promise<unknown> =>
     Promise.all((devices.get(user) ?? []).map(({ peerId }) => server.expireTickets(peerId)))
   // Resolves when each device that is online has sent its writes. A test cannot rely on having

@@ -26,8 +26,8 @@ export function secretsIn(text: string, source: string): readonly string[] {
       `${source} has only comments. Add the secret on a line of its own. If it begins with #, write ${exactMark} directly before it.`
     )
   const secrets = lines.map(line => line.text)
-  // A secret of `dynamesh secret` may be wrapped over several lines. It is too short to be two
-  // secrets, so joining them is unambiguous.
+  // A secret that `dynamesh secret` has made may be wrapped over several lines. If the joined lines
+  // are exactly one such secret, they count as one. They are too short to be two secrets.
   const joined = secrets.join('')
   if (CREATED_SECRET.exec(joined)?.[0] === joined) return [joined]
   for (const line of lines) {
@@ -40,7 +40,10 @@ export function secretsIn(text: string, source: string): readonly string[] {
   return secrets
 }
 
-/** Why the line is probably more than a secret, with the advice for either meaning. */
+/**
+ * Returns a message if the line seems to have more in it than a secret. The message says both how
+ * to correct the line, and how to mark it if it is meant as it is.
+ */
 function mistakeIn(line: string, hasOtherLines: boolean): string | undefined {
   if (line.startsWith(exactMark)) return undefined
   // Every secret of the file opens the cluster. If Ada's remark "// the shop's cluster" counted as

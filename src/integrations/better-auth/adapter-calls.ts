@@ -16,6 +16,10 @@ interface CallDependencies {
   readonly queries: Queries
   /** Answers the calls that only read. */
   readonly reader: () => Queries
+  /**
+   * Throws if the table cannot be written safely. Now and then it also starts the clean-ups that a
+   * crashed process has left undone.
+   */
   readonly beforeWrite: (table: string) => void
   /** Resolves when what has been written would survive the loss of this machine. */
   readonly awaitBackup: () => Promise<void> | undefined
@@ -55,7 +59,10 @@ export function callsOf({
       )
     ]
 
-    /** As in SQL, a field without a value is `null`. The caller chooses the type of the result. */
+    /**
+     * Returns the selected fields of a row. As in SQL, a field without a value is `null`. Better
+     * Auth lets its caller choose the type of the result, and only `never` fits every such type.
+     */
     function toResult(call: Call, row: Row | undefined): never {
       const { select = [] } = call
       const names =
@@ -100,6 +107,7 @@ export function callsOf({
         const row = call.data as unknown as Row
         beforeWrite(table)
         await tracked(queries.create(table, row)).catch(rethrowAsUserExists)
+        // `false` says that this write is no removal.
         if (mustAwaitBackup(table, false)) await awaitBackup()
         return toResult(call, row)
       },
@@ -120,6 +128,7 @@ export function callsOf({
         ),
       delete: async call => {
         try {
+          // Without a condition, every row would match, so nothing is deleted then.
           if (call.where.length > 0) await write(call, writeAll)
         } catch (error) {
           if (tableOf(call) === 'session' && !queries.isTransaction)

@@ -2,10 +2,10 @@
  * Sums up in one word whether a group is current, and where the user's edits are. This is the pure
  * function behind `useGroupStatus`.
  *
- * Several things can be true at once, so the order of the checks decides. Mostly a warning comes
- * before work in progress, and `'synced'` is what is left. The *mailbox* is the group's log of
- * edits at its relay. The peer's state has `isShared`, which is true once another member or the
- * mailbox has all of this device's edits.
+ * Several things can be true at once, so the order of the checks decides. `'saving'` comes first.
+ * After it, most warnings come before work in progress, and `'synced'` is what is left. The
+ * *mailbox* is the group's log of edits at its relay. The peer's state has `isShared`, which is
+ * true once another member or the mailbox has all of this device's edits.
  */
 import type { GroupState } from '../../store/api/group.ts'
 import type { Group } from '../../groups/api/groups.ts'
@@ -47,7 +47,7 @@ export interface StatusFacts {
     Group,
     'isJoining' | 'isRemoved' | 'isReadOnly' | 'hasUnsentEdits' | 'hasOnlySetAsideEdits'
   >
-  /** The peer's state, with `progress: true`. */
+  /** The snapshot of `peer.group({ progress: true })`. */
   readonly state: GroupState
   /** True while an edit is not on the disk yet. */
   readonly isSaving: boolean

@@ -12,8 +12,8 @@ import type { DocDependencies } from './dependencies.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 
 /**
- * How long `answered` waits. A put waits as long for the owners by default, and then resolves
- * because the device's disk has it.
+ * How long `answered` waits. It is the default time for which a put waits for the owners, before it
+ * resolves with the write only on the device's disk.
  */
 const answerWaitMs = 2500
 const pollMs = 50
@@ -73,7 +73,8 @@ export class Progress {
     // Only these two states mean that a write is still on its way to a server.
     if (state !== 'saving' && state !== 'saved here') return false
     if (peer.members().some(({ durable }) => durable)) return true
-    // In a cluster without a server, the state stays at 'saved here'.
+    // In a cluster without a server, the state stays at 'saved here' even after other peers have
+    // answered. So the outbox is asked whether a write still waits for its acknowledgement.
     const unsent = await peer.outbox().catch(() => [])
     return unsent.some(write => write.state === 'waiting' && isOwn(write))
   }

@@ -67,11 +67,20 @@ export class Reader {
   readonly #events: ReaderEvents
   readonly #shown: { key?: Shown; log?: Shown } = {}
   #keyResults: readonly ApplyResult[] = []
-  /** The result of each record that counts, by the record's version. */
+  /**
+   * The result of each record that counts, by the record's `version`, which is a text that changes
+   * whenever the record is written again.
+   */
   #recordResults = new Map<string, ApplyResult>()
-  /** For each writer, the highest number among its records that were applied. */
+  /**
+   * Each record is named after its *writer*, a random id, and has a number that counts that
+   * writer's records (`log-items.ts`). This has each writer's highest number that was applied.
+   */
   readonly #highestAppliedByWriter = new Map<string, number>()
-  /** For each client of Yjs, the highest clock that was applied since the last whole save. */
+  /**
+   * For each Yjs client, the highest clock that was applied since the whole `Doc` was last saved
+   * (`savedWhole`).
+   */
   readonly #appliedClocks = new Map<number, number>()
   /** True once `#fallBackToCache` has begun, which it does only once. */
   #hasBegunFallback = false
@@ -278,6 +287,7 @@ export class Reader {
    */
   async #fallBackToCache(): Promise<void> {
     const { peer, key, log, environment, signal } = this.#dependencies
+    // Resolves to true if waiting would bring no more of the key, or of the log.
     const hasAllThereIs = async (
       which: 'key' | 'log',
       read: () => Promise<{ readonly from: Source }>

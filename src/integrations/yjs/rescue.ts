@@ -1,7 +1,7 @@
 /**
- * Saves an open Yjs `Doc` again when a delete has raced with an edit. A document is stored as a key
- * and a *log*, the list of its Yjs updates. `edits.ts` schedules a check here when items vanish
- * from the log.
+ * Saves an open Yjs `Doc` again when a delete has raced with an edit. A document is stored in two
+ * places: a *log*, which is the list of its Yjs updates, and a key, which says which of those
+ * updates belong to the document. `edits.ts` schedules a check here when items vanish from the log.
  *
  * Ben's `deleteDoc` removes the items of the log that he has seen. If he has seen all of Ada's
  * edits, the log ends up empty, and the document must stay deleted. If an item remains, it has an
@@ -37,8 +37,9 @@ export class Rescue {
   }
 
   /**
-   * Schedules a check, because the log has lost items. `editions` are those that counted then
-   * (`editions.ts`), which the key may no longer list at the check.
+   * Schedules a check, because the log has lost items. `editions` are the editions that counted
+   * before that loss. The check uses them, because by the time that it runs, the key may no longer
+   * list them.
    */
   schedule(editions: Editions): void {
     const { peer, environment } = this.#dependencies

@@ -63,11 +63,11 @@ export interface TestCluster {
 
 const cluster = 'test'
 /**
- * Few partitions make a quick start. A message is never lost here, so a timeout could only come
- * from a busy machine.
+ * Few partitions make a quick start. The timeout is long because no message is ever lost here, so a
+ * shorter one would only fail tests on a busy machine.
  */
 const peerOptions = { storage: 'memory', partitions: 64, timeoutMs: 60_000 } as const
-/** How long a peer's `stop` waits for the app's running work, such as an action. */
+/** How long a peer's `stop` waits for its *bindings*: the app's running work, such as an action. */
 const bindingsMsMax = 2000
 const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: true }]
 

@@ -12,12 +12,12 @@ export interface PushLimits {
   readonly mailboxSubscriptionsMax: number
   /**
    * Pushes an hour for the notices of one mailbox. A notice takes one push for each device. Past
-   * the limit, a notice waits on its sender's device. Approximate in a Worker.
+   * the limit, a notice waits on its sender's device. On Cloudflare the count is approximate.
    * @default 1000
    */
   readonly mailboxHourlyPushesMax: number
   /**
-   * Pushes an hour for the notices from one address. Approximate in a Worker.
+   * Pushes an hour for the notices from one address. On Cloudflare the count is approximate.
    * @default 2000
    */
   readonly addressHourlyPushesMax: number
@@ -35,7 +35,8 @@ export interface RelayPushOptions {
   readonly services?: readonly string[] | undefined
   /**
    * A `mailto:` or `https:` URL, at which a push service can reach the operator. Apple refuses a
-   * local site such as `localhost`, so `https://example.com` stands in for that.
+   * local site such as `localhost`, so for a page on such a site the default is
+   * `https://example.com`.
    * @default the site of the page that has subscribed
    */
   readonly contact?: string | undefined
@@ -57,7 +58,8 @@ export interface PushSettings {
 }
 
 export const pushLimitDefaults: PushLimits = {
-  // On Cloudflare's free plan, one request may cause 50 others.
+  // A notice makes one request for each subscribed device, and Cloudflare's free plan allows only
+  // 50 such subrequests.
   mailboxSubscriptionsMax: 48,
   mailboxHourlyPushesMax: 1000,
   addressHourlyPushesMax: 2000

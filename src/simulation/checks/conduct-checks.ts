@@ -206,6 +206,10 @@ export class ConductChecks {
     return this.#steadyMs(peer) > this.#replyWaitMs
   }
 
+  /**
+   * A time that is longer than any call waits for its replies. A peer is steady once its ring is
+   * older than that, because no call that began under its former ring can still be running.
+   */
   get #replyWaitMs(): number {
     const { usual, throttled } = steadyAfterMs
     return this.#run.kinds.includes('throttled-timers') ? throttled : usual
@@ -244,7 +248,7 @@ export class ConductChecks {
    * write.
    */
   #checkDurable(call: AskedCall, { durable: isDurable, coordinator, wallTime }: PutAnswer): void {
-    // One case is allowed although a tab is the coordinator. A server has written the put, and has
+    // A tab may be the coordinator in one case. Say that a server has written the put, and has
     // missed its quorum by a moment. The caller then asks a second owner, which may be a tab. That
     // tab finds the server's write, only repeats it, and answers with a `wallTime` of 0.
     const isRepeatedWrite = wallTime === 0

@@ -2,9 +2,9 @@
  * One run of a simulated peer, from its start to its end: the store's own peer, on a platform whose
  * clock, disk and network are simulated.
  *
- * Everything that reaches the peer goes through {@link PeerRun.input}: at once, after a pause, or
- * never, once the run has ended. Then nothing that its code still does has any effect, as if the
- * process were gone.
+ * Everything that reaches the peer goes through {@link PeerRun.input}, which usually delivers it at
+ * once. While the peer is paused, the input waits. After the run has ended, it is dropped, and
+ * nothing that the peer's code still does has any effect, as if the process were gone.
  *
  * The peer is a state machine that emits *effects*, such as a message to send or an event to
  * report. The `Inspection` hooks see each effect before it is performed, which is how the
@@ -75,8 +75,8 @@ export class PeerRun {
   isAskedToLeave = false
   isOver = false
   /**
-   * The peer as its users have it. Rejects when it could not start. In a browser, only the tabs
-   * have one.
+   * The peer as its users have it. Rejects when it could not start. It is `undefined` for a
+   * simulated browser with tabs, where each tab has a `Peer` of its own.
    */
   readonly created: Promise<Peer | undefined>
 
@@ -326,6 +326,7 @@ export class PeerRun {
         network.attach(this.#host)
       },
       stop: async () => {
+        // `true` says goodbye, so that the other peers notice the stop at once.
         if (!this.isOver) network.detach(peer, true)
       },
       send: (to, _lane, encode) => {

@@ -30,13 +30,15 @@ export interface PeerEvents {
   'member:suspect': MemberInfo
   /** A member that this peer could not reach answers now. */
   'member:reachable': MemberInfo
-  /** Follows each of the `member:` events above. */
+  /**
+   * Is emitted after each of the `member:` events above, so that one listener hears of them all.
+   */
   'members:changed': MemberInfo
   /** A peer was locked out. A client gets this event only if that peer is a member. */
   'peer:revoked': { readonly peer: string }
   /**
-   * The `ticket` function gave no ticket. It is tried again, and writes stay on this device once
-   * the last ticket has expired.
+   * The `ticket` function gave no ticket. The peer calls the function again. If the last ticket
+   * expires meanwhile, writes stay on this device.
    */
   'ticket:failed': { readonly message: string }
   /** The peer has a new ticket, as after a login or a change of grants. */
@@ -112,8 +114,9 @@ export interface PeerEvents {
    */
   'storage:full': { readonly message: string }
   /**
-   * A list that this device had whole, or is watching, was evicted to free space. It is not all
-   * there offline. `keepOffline` prevents that. `list` is `undefined` for a name that is no text.
+   * This device has evicted its copies of a list to free space, so some items are missing offline.
+   * The event comes for a list that the device had in full, or is watching. `keepOffline` prevents
+   * the eviction. `list` is `undefined` if the list's name is bytes that are not valid text.
    */
   'list:dropped': { readonly list: string | undefined }
   /**

@@ -40,8 +40,8 @@ export interface OutboxWrite {
   /** The keys that it writes. A put, an update and a delete write one key. */
   readonly keys: readonly Uint8Array[]
   /**
-   * The value for each key, or `undefined` for a delete. `readableValues` decodes that of a
-   * collection.
+   * The value for each key, or `undefined` for a delete. If the key is a collection's entry,
+   * `readableValues` decodes the value.
    */
   readonly values: readonly (Uint8Array | undefined)[]
   /** The list or collection of the first key, as text. It is `undefined` for a key of one part. */
@@ -65,8 +65,8 @@ export interface UnsentWrite extends OutboxWrite {
 }
 
 /**
- * A write that the owners refused after its call had resolved. It is not in the view, and is kept
- * until the application decides.
+ * A write that the owners refused after its call had resolved. Reads on this device no longer show
+ * it. It is kept until the application retries or discards it.
  */
 export interface RefusedWrite extends OutboxWrite {
   /**
@@ -76,9 +76,10 @@ export interface RefusedWrite extends OutboxWrite {
    */
   readonly error: StoreError
   /**
-   * Puts the write back into the view, and sends it again. It counts once, and stands beside
-   * whatever was written meanwhile. Resolves when that is stored on this device. If the owners
-   * refuse it again, it is listed again.
+   * Shows the write on this device again, and sends it again. It takes effect only once, even if an
+   * earlier attempt was stored. It does not replace what others have written meanwhile, and counts
+   * as concurrent with that. Resolves when this device has stored the retry. If the owners refuse
+   * it again, it is listed again.
    *
    * @example for (const write of peer.refused().snapshot()) await write.retry()
    */

@@ -48,11 +48,13 @@ export interface SegmentHead {
   /** True once the stream has had a snapshot. */
   readonly hasBase: boolean
   /**
-   * How this segment follows the earlier ones:
-   * - `resumed`: the server has started again, or has dropped unsent rows. Unless the segment
-   *   before says `stopped`, commits before this one may be in no segment.
-   * - `late`: the server has run without the bucket. So commits may be missing even after
-   *   `stopped`.
+   * Marks a break in the stream. The first three marks are about what came before this segment, and
+   * the last two say that the holder writes nothing after it:
+   * - `resumed`: the server has started again, or has dropped rows that waited for their upload, to
+   *   bound its memory. Unless the segment before says `stopped`, commits before this one may be in
+   *   no segment.
+   * - `late`: the server was taking writes before it could write to the bucket. So commits before
+   *   this segment may be missing, even if the segment before says `stopped`.
    * - `replaced`: an operator has restored other data, which does not follow from the earlier
    *   segments.
    * - `stopped`: the holder has sent all, and has released the lease.

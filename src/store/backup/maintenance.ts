@@ -8,9 +8,9 @@
  * (`README.md`). The *tip* is the stream's last segment. A *gap* is a period whose commits may be
  * in no segment. A new snapshot closes it.
  *
- * The *bucket* is the object storage that holds the backup. `candidate` has this server's access to
- * it and its clock. `sender` uploads the segments, and `problems` has the failures that the
- * backup's status reports.
+ * The *bucket* is the object storage that holds the backup. `candidate` is this server as a
+ * contender for the lease, and has its clock and its access to the bucket. `sender` uploads the
+ * segments, and `problems` has the failures that the backup's status reports.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -38,7 +38,10 @@ export interface StreamFiles {
   all(stream: number): Promise<Iterable<Row>>
   /** Deletes the bytes that no restore point since `oldestMs` needs. */
   prune(oldestMs: number, bucketNowMs: number): Promise<void>
-  /** False if the bucket has lost a file. A long listing is left out unless it is due or demanded. */
+  /**
+   * Resolves to false if the bucket has lost a file. Listing the files is costly, so most calls
+   * skip the check, unless `isDemanded` says that a caller has asked for a verification.
+   */
   verify(isDemanded: boolean): Promise<boolean>
   readonly unsentSinceMs: number
 }
@@ -205,7 +208,9 @@ export class Maintenance {
       // At a shutdown the peer closes its storage just before this loop is ended. That is no
       // problem of the backup, whose last snapshot and segments are still whole.
       if (isStoreError(error) && error.code === 'ERR_CLOSED') return false
-      // An outage is logged once, and `bucketIsBack` verifies again.
+      // If the upload of segments is failing too, the bucket's outage is reported already, so a
+      // failed verification is not reported as well. `bucketIsBack` causes another after the
+      // outage.
       if (task !== 'verify' || !problems.has('segments')) problems.failed(task, error)
       if (task === 'snapshot') await this.#freeSpace().catch(() => undefined)
       return false

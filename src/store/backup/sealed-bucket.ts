@@ -35,7 +35,7 @@ export interface Cipher {
 }
 
 const firstLine = `dynamesh stream ${streamFormat}\n`
-/** Bounds the search for a backup below the place that was named. */
+/** The most folders that `backupBelow` searches. */
 const foldersMax = 100
 
 export class SealedBucket {
@@ -96,7 +96,10 @@ export class SealedBucket {
     )
   }
 
-  /** A folder below this place that has a backup of this cluster under this secret. */
+  /**
+   * Searches the folders below the bucket's configured location, and returns one that has a backup
+   * of this cluster under this secret.
+   */
   async backupBelow(cluster: string): Promise<string | undefined> {
     const folders = ['']
     for (const folder of folders) {
@@ -158,10 +161,12 @@ export class SealedBucket {
   }
 
   /**
-   * Emulates a conditional write, for a bucket that lacks them. Ada's server finds the name free,
-   * and is frozen before it writes. Ben's server takes over meanwhile, and writes two empty
-   * segments (`lease.ts`). Ada's wakes up, and overwrites the first of them. Her last read finds
-   * the second, so she learns that she has lost the stream.
+   * Emulates a conditional write, for a bucket that lacks them. It reads the segment's name before
+   * the write, and the next segment's name after it.
+   *
+   * Say that server A finds segment 7 free, and is frozen before it writes. Server B takes over
+   * meanwhile, and writes the empty segments 7 and 8 (`lease.ts`). A wakes up and overwrites 7,
+   * which had no rows. A then finds 8, and so learns that it has lost the stream.
    */
   async #createBetweenReads(stream: number, number: number, bytes: Uint8Array): Promise<boolean> {
     const name = segmentName(stream, number)

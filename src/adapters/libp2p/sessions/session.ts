@@ -55,8 +55,9 @@ const helloTimeoutMs = 10_000
 const refusalTimeoutMs = 1_000
 const goodbyeTimeoutMs = 1_000
 /**
- * The longest pause in a transfer that still counts as progress. WebRTC backs off for long after a
- * loss. A socket may lead to a server, whose failure must be noticed soon.
+ * The longest pause in a transfer that still counts as progress. It is long for WebRTC, which backs
+ * off for long after a lost packet. It is short for a socket, which may lead to a server, whose
+ * failure must be noticed soon.
  */
 const transferPauseMsMax = { webRtc: 15_000, socket: 4000 } as const
 /** An unauthenticated peer may send this much in one frame: a hello and its fields. */
@@ -77,7 +78,7 @@ export interface SessionConnection {
   abort(error: Error): void
 }
 
-/** What a session tells its owner. */
+/** The calls from a session to the network that has made it. */
 export interface SessionEvents {
   /**
    * Returns this end's hello. `admitted` is the other peer if this end has already accepted its
@@ -103,6 +104,7 @@ export interface SessionEvents {
 
 export interface SessionOptions {
   readonly clock: Clock
+  /** Runs a function after the events of this turn of the event loop. */
   readonly afterTurn: LaneOptions['afterTurn']
   readonly events: SessionEvents
   /**
@@ -200,7 +202,8 @@ export class Session {
 
   /**
    * True while a ping on a watched connection is unanswered. Unlike `isStalled`, it is true before
-   * the ping is overdue. It does not tell whether `doubt` was called.
+   * the ping is overdue. Despite its name, it is true for any such ping, and not only for one that
+   * `doubt` has sent.
    */
   get isDoubted(): boolean {
     return this.#stallWatch?.isPinged === true

@@ -33,9 +33,10 @@ export class Downloads {
   async forDevice(request: Request, path: string, reader: string): Promise<Response> {
     const { storage } = this.#files
     const headers = { 'content-type': plainType }
-    // A storage that takes uploads by `write` is a folder. `serve` reads its files by ranges, and
-    // bypasses `read`. That is not allowed if the app has wrapped `read` in a function of its own,
-    // because the app expects that function to be called for each download.
+    // A file in a folder can be sent by `serve`, which reads ranges and never calls the storage's
+    // `read`. (A folder is the storage that takes uploads by `write`.) But if the app has wrapped
+    // `read` in a function of its own, it expects that function to be called for each download, so
+    // `serve` is then used only for `HEAD`.
     const isDirect = 'write' in storage.upload && !wraps(storage, 'read')
     const needsNoRead = request.method === 'HEAD' || isDirect
     if (storage.extended !== undefined && needsNoRead)

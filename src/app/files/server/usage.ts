@@ -6,9 +6,11 @@
  * A new upload gets `ERR_QUOTA` only if the stored files leave no space for it. If it is only the
  * reservations of other uploads that leave none, the user's own *stalled* uploads are dropped,
  * which are those whose reservation has expired. If that is not enough, the new upload is told to
- * try again later. A *group* is the list that a file belongs to, such as a team's.
+ * try again later.
  *
- * A file in a team that has a quota counts against that quota, and not against the user's.
+ * Each file belongs to a list, such as a team's, which is called its *group*. If that team has a
+ * quota, the file counts against the team's quota, and not against the user's. A tiny file counts
+ * as a minimum size (`countedBytes`), so a quota also limits the number of files.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -180,8 +182,10 @@ export class Usage {
       this.teamQuotas?.quotaOfGroup(groupNameOf(other))?.name === teamQuota?.name
     const ofUser = [...usage.unfinished].filter(upload => upload[0] !== path && sharesQuota(upload))
     usage.cancelled = usage.cancelled.filter(([, upload]) => isActive(upload))
-    // A cancelled upload's signed URL can still be used. Up to one quota of such bytes is ignored,
-    // so that cancelling frees the space at once. Only the excess counts as reserved.
+    // A cancelled upload's signed URL can still be used, so its bytes may yet arrive. If they all
+    // stayed reserved, cancelling would free no space. If none did, Ada could collect URLs by
+    // beginning and cancelling uploads, and then store any amount. So up to one quota of such bytes
+    // is ignored, and only the excess counts as reserved.
     const cancelled = Math.max(reservedBytes(usage.cancelled.filter(sharesQuota)) - bytesMax, 0)
     const ofTeam = teamQuota === undefined ? [] : this.#uploadsOfOthers(usage).filter(sharesQuota)
     const [stalledPath] = ofUser.find(([, upload]) => !isActive(upload)) ?? []
@@ -204,7 +208,10 @@ export class Usage {
     this.#notifyTeam(path)
   }
 
-  /** The upload has ended without a file. */
+  /**
+   * Call when an upload has ended without a file. A storage with `sign` has given out a signed URL
+   * for it, so the upload is remembered as cancelled.
+   */
   release(path: string): void {
     const usage = this.#users.get(userOf(path))
     const upload = usage?.unfinished.get(path)

@@ -2,11 +2,13 @@
  * A node of a Merkle trie (`merkle-trie.ts`) and the operations on its subtree. An *entry* is a
  * key's ring position with the hash of its record. A node with few entries is a leaf, which holds
  * them side by side in one array, in no order. A node with more has 16 children. Each node knows
- * the number of the entries below it, and the sum of their hashes, which is its Merkle hash.
+ * the number of the entries below it, and its Merkle hash. That is a sum, to which each entry adds
+ * a mix of its position and its record's hash (`trie-sum.ts`).
  *
  * A 64-bit number is passed as two 32-bit words. Parameters named `high` and `low` are the first 64
  * bits of a key's ring position, whereas a node's fields `high` and `low` are its sum. `depth`
- * counts the bits of a position that lead to a node.
+ * counts the bits of a position that lead to a node, and `rootDepth` is the depth of the node
+ * `root`.
  */
 import { addEntry, subtractEntry, type MerkleHash } from './trie-sum.ts'
 import { addWords, subtractWords } from './sum-words.ts'

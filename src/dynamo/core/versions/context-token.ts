@@ -13,11 +13,11 @@
  * derives the HMAC key from its name. The MAC is then only a longer checksum, and anyone can forge
  * a context. Tokens are not encrypted.
  *
- * An app may still hold tokens from the first stored format. They have the same version byte, and
- * encode their context differently (`dynamo/core/versions/earlier-releases/first-format.ts`). In
- * that format a collection's entry had a plain key, such as `cart:42`, where it now has
- * `['cart', '42']`. So an old token that is bound to the plain key is accepted for the two-part key
- * too.
+ * An app may still hold tokens from the first stored format. Their version byte is the same as
+ * today's, so they can be told only by the different encoding of their context
+ * (`dynamo/core/versions/earlier-releases/first-format.ts`). In that format a collection's entry
+ * had a plain key, such as `cart:42`, where it now has `['cart', '42']`. So an old token that is
+ * bound to the plain key is accepted for the two-part key too.
  */
 import { equalBytes, fromBase64Url } from '../bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../bytes/codec.ts'
@@ -102,8 +102,8 @@ function intactBody(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * The MAC is valid, so a parse error means that an implementation with other limits sealed the
- * token.
+ * Parses the context of a token whose MAC is valid, in today's format or else in the first one. If
+ * neither fits, an implementation with other limits has sealed the token.
  */
 function parsedContext(sealed: Uint8Array): Seen {
   try {

@@ -15,7 +15,7 @@ import {
   isSameWrite
 } from './record.ts'
 
-/** True for a delete, and for a sibling whose value is in memory. */
+/** True for a sibling whose value is in memory, and for a delete, which has no value to load. */
 export function isAtHand(sibling: Sibling): sibling is Sibling<Uint8Array> {
   return sibling.value === undefined || sibling.value instanceof Uint8Array
 }
@@ -92,7 +92,10 @@ export function siblingsAlone<Value extends ValueSize>(
   return { context: withDots(emptyContext, events), siblings }
 }
 
-/** The part of a record whose values are in memory. */
+/**
+ * Returns a whole record, by leaving out the siblings whose values are not in memory. Its context
+ * then covers only what remains (`siblingsAlone`).
+ */
 export function toldWhole(record: StoredRecord): WholeRecord {
   return isWhole(record) ? record : siblingsAlone(record.siblings.filter(isAtHand))
 }

@@ -102,7 +102,10 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
     )
   }
 
-  /** True for this peer, if it is a browser whose replica may be stale without its knowing. */
+  /**
+   * True if `peer` is this peer itself, and is a browser whose replica may have missed writes
+   * without noticing. For any other peer it is false.
+   */
   isUnproven(peer: PeerId): boolean {
     const { routing } = this.dependencies
     return peer === routing.self && mayMissWrites(routing, this.partition)
@@ -114,7 +117,10 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
   }
 
   /**
-   * Asks an owner for a page. Returns `undefined` if it refuses, is silent, or answers nonsense.
+   * Asks an owner for a page. With the `task` `'resume'` the page has the changes since the cursor.
+   * With `'read'` it has the items themselves, and with `'compare'` it only says whether the owner
+   * is ahead of the cursor. Returns `undefined` if the owner refuses, is silent, or answers
+   * nonsense.
    */
   *ask(
     owner: PeerId,
@@ -127,8 +133,8 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
     )
     const copies = page && itemsIn(this.#prefix, page.items)
     if (page === undefined || copies === undefined) return undefined
-    // A page has the changes since the state whose hash is `from`. If that is none of the cursor's
-    // states, the reader cannot apply them.
+    // A page has the changes since the state whose hash is `page.from`. If that is none of the
+    // cursor's states, the reader cannot apply them.
     const resumesFromUnknownState =
       page.state !== undefined &&
       asked.cursor.length > 0 &&
@@ -159,6 +165,7 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
       )?.dot
       if (from === undefined) return toldWhole(record)
       const reply = yield* this.#call(owner, id => ({ ...fetchOf(id, key), from }), 'fetched')
+      // An owner with `hasGaps` has not received all copies of the partition yet.
       if (reply === undefined || reply.hasGaps) return undefined
       record = withValues(reply.record ?? emptyRecord, record.siblings)
       // An owner that does not send even the value that was asked for would be asked for ever.

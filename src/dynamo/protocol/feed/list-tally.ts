@@ -1,6 +1,8 @@
 /**
  * The *tally* of a list: its item counts, and the two additive hashes that its change feed needs.
- * `sum` names a state of the list, and `check` lets a reader verify its copy (`list-sums.ts`).
+ * `sum` covers all records, tombstones included, and names a state of the list. `check` covers only
+ * the values that callers see, so a reader can compute it too, and verify its copy
+ * (`list-sums.ts`).
  *
  * An owner keeps one for each list that has readers. One scan computes the tally while writes go
  * on, and each later write updates it. The tally of a long list is saved for the next start
@@ -137,7 +139,8 @@ export class ListTally {
         ...this.#changedAhead.values(),
         ...open
       ]
-      // Of several copies of one key the map keeps the last, so these correct the page.
+      // Of several copies of one key, the map keeps the last. So `#changedAhead` overrides the
+      // scanned rows, and `open` overrides both.
       const latest = new Map(copies.map(copy => [toMapKey(copy[0]), copy]))
       for (const [name, [key, record]] of latest)
         if (name > this.#countedUpTo && (end === undefined || name <= end))

@@ -47,9 +47,10 @@ export function graveOf(
 }
 
 /**
- * Returns a grave's storage key: a prefix byte, the ring position, and a hash of its versions. That
- * hash covers the whole context. Every release stores a grave's context just as it has arrived, so
- * all peers compute the same key.
+ * Returns a grave's storage key: a prefix byte, the ring position, and a hash of its versions. All
+ * peers must compute the same key for a grave, because its fingerprint is made from that key. The
+ * hash covers the whole context, so no peer may shorten that context. Every release stores it just
+ * as it has arrived.
  */
 export function graveKey({ place, record }: Grave): Uint8Array {
   return concatBytes(prefixes.grave, place, hashOfVersions(record.context, record.siblings))

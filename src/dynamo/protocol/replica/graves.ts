@@ -46,6 +46,7 @@ export interface GravesDependencies {
   readonly replica: Pick<Replica, 'resume'>
   readonly admission: AdmissionControl
   readonly time: ClusterTime
+  /** Is called when graves were added, and once the stored graves are counted after a start. */
   gravesChanged(): void
 }
 
@@ -79,7 +80,10 @@ export class Graves extends Machine<GravesDependencies> {
    * not cached.
    */
   readonly #reading = new Map<string, object>()
-  /** Graves from other peers that are not stored yet, by position. */
+  /**
+   * The graves from other peers that are not stored yet. Each running `receive` has one map here,
+   * which has its graves by position.
+   */
   readonly #arriving = new Set<ReadonlyMap<string, readonly Grave[]>>()
   /** A mutex, so that the hashes match the rows. */
   readonly #mutex = new Semaphore(1)
@@ -89,7 +93,10 @@ export class Graves extends Machine<GravesDependencies> {
     this.bytesMax = bytesMax
   }
 
-  /** Tombstones that were reaped since this cluster time have their graves. */
+  /**
+   * The cluster time from which on no grave is missing: this storage already kept graves then, and
+   * has forgotten none of a later reaping.
+   */
   get sinceMs(): number {
     return Math.max(this.#times.beganMs, this.#times.forgottenMs)
   }
@@ -98,6 +105,7 @@ export class Graves extends Machine<GravesDependencies> {
     spawn(this.#mutex.run(this.#countAll()))
   }
 
+  /** Returns the write that stores `#times`, so that those times survive a restart. */
   timesRow(): BatchOperation {
     return { type: 'put', key: graveTimesKey, value: graveTimesRow.encode(this.#times) }
   }
@@ -283,7 +291,10 @@ export class Graves extends Machine<GravesDependencies> {
     }
   }
 
-  /** Charges one page of graves to the rate limiter of background work, and waits for its turn. */
+  /**
+   * Charges one page of graves to the rate limiter of background work, and waits for its turn. The
+   * limiter counts in records, and 16 graves are charged as one record.
+   */
   *#throttle(): Task {
     this.dependencies.admission.spend(graveBatchMax / 16)
     yield* this.dependencies.admission.acquire()

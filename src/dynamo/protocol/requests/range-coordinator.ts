@@ -34,7 +34,8 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
 
   /**
    * An owner reads few pages at a time, so a refusal is usually brief. It counts as silence, and
-   * the request is sent again.
+   * the request is sent again. If the refusal is from the gateway that was to send the values, the
+   * read also stops waiting for those values (`fetchesValues`).
    */
   override replied(from: PeerId, page: MessageOf<'fetched-range'>): void {
     if (page.status === 'ok' || page.status === 'not-owner') return super.replied(from, page)
@@ -88,9 +89,9 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
       ({ status, hasGaps }) => status === 'ok' && !hasGaps
     )
     // A partition is *orphaned* if its earlier owners were evicted before they had handed it over,
-    // so its lists may lack items. This peer notes whether that is so, and then does not report
-    // those lists as complete. Only the word of owners that await no further copies (`ofOwners`)
-    // counts.
+    // so its lists may lack items. This peer remembers whether the partition is orphaned, so as not
+    // to report those lists as complete. It counts as orphaned if all of `ofOwners` say so. Those
+    // are the owners that have replied, and that wait for no further copies of the partition.
     if (ofOwners.length > 0)
       this.dependencies.orphans.record(
         this.partition,

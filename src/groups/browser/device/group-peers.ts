@@ -6,9 +6,9 @@
  * The terms of this file:
  * - A *record* is what the browser stores of a group, such as its link (`group-records.ts`).
  * - A group *moves* when its link is replaced, as after the removal of a member.
- * - A *storage* is the database with the group's data. A member keeps hers during a move. If she
- *   had opened the new link as a separate group before, she also has a *second storage*, which is
- *   merged into the first.
+ * - A *storage* is the database with the group's data. When the group moves, a member's peer goes
+ *   on using the same storage. If the member had already opened the new link as a separate group,
+ *   her browser also has a *second storage*, which is merged into the first.
  * - A storage is *set aside* if its unsent edits must not reach the group, because the user was
  *   made a viewer, or was removed and is invited again. The record marks such a storage with the
  *   field `setAsideLinks`.
@@ -89,15 +89,20 @@ export class GroupPeers {
     return { ...invite, relays: [this.#options.relays ?? invite.relays].flat() }
   }
 
-  /** Starts the group's peer, and merges any second storage of the group into it. */
+  /**
+   * Starts the group's peer, and merges any second storage of the group into its storage. When the
+   * group later gets a new link, the peer goes on under that link if `followsLinks` is true, and
+   * otherwise stops.
+   */
   async start(requested: GroupRecord, followsLinks = false): Promise<Peer> {
     // If this tab still runs the group under an old link, that peer is first stopped or brought to
     // the new link.
     await this.#checkLinks(
       open => open.record.id === requested.id && !hasSameLink(open.record, requested)
     )
-    // A record with storages to merge may be of a move that release 0.9.0 has left half done.
-    // `rewrite` stores it in today's form, which is safe only while no other tab is merging.
+    // If the record lists storages to merge, release 0.9.0 may have begun that move, and stored the
+    // list in an older format. `rewrite` stores the list in the present format. It needs the lock,
+    // because another tab may be in the middle of the move.
     const record = await (storagesToMerge(requested).length > 0
       ? this.#whileMoving(requested, async () =>
           this.#completeMove(await this.#records.rewrite(requested.id))
@@ -177,10 +182,12 @@ export class GroupPeers {
   }
 
   #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
-    // The peer option `invited` makes a peer wait for the founder's data, so it is set only if the
-    // group has a founder. The app may say so by its own option `invited`. Otherwise the link
-    // tells. A link with the field `roster` names an owner, whose device has made the link, and is
-    // the founder. A link that the app has made by `createInvite` has no founder to wait for.
+    // A peer with the option `invited` does not count the group as complete until it has the
+    // founder's data. Without a founder it would wait in vain. The app can say whether there is
+    // one, by its own option `invited` of `openGroups`. Otherwise the link decides:
+    // - A link with the field `roster` names an owner. Her device has made the link, and is the
+    //   founder.
+    // - A link that the app has made by `createInvite` has no founder.
     const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
@@ -237,6 +244,7 @@ export class GroupPeers {
           await this.#people.setAside(record.id, old, (link, storage, more) =>
             this.#createPeer({ ...this.#optionsOf(pending, link, storage), ...more })
           )
+          // Only the feature `files` has `ofEdits`. It sets aside the photos of those edits.
           for (const { ofEdits } of this.#features)
             await ofEdits?.setAside(await this.#latest(record), old)
         } else {
@@ -282,8 +290,9 @@ export class GroupPeers {
       left => left.setAsideLinks && left.cluster === storageLinkOf(open.record).cluster
     )
     if (isSetAside) return void peer.stop().catch(() => undefined)
-    // The group uses another storage from now on, as a viewer does at each new link. Nothing needs
-    // to be done here: the next start deletes the old storage, and that stops this peer.
+    // The new link comes with another storage, as every new link of a viewer does. This peer cannot
+    // follow, but need not be stopped here. The next start of the group deletes the old storage,
+    // and that deletion stops this peer.
     if (storageLinkOf(record).cluster !== storageLinkOf(open.record).cluster) return
     const withPeople = this.#people?.prepareStart(record)
     const options = { ...this.#peerOptionsOf(record), ...withPeople?.options }

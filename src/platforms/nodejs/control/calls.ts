@@ -1,7 +1,7 @@
 /**
  * The table of calls on the *control socket*, by which a command talks to a running peer
- * (`server.ts`). A row has both ends of a call: the request that a command makes of its arguments,
- * what the peer does with that request, and the format of the answer.
+ * (`server.ts`). Each `Row` of that table has both ends of one call: the request that a command
+ * makes of its arguments, what the peer does with that request, and the format of the answer.
  *
  * A command and its peer may be of different releases, so names, fields and formats never change.
  *
@@ -241,7 +241,9 @@ export const calls = {
     },
     answer: slow(pages())
   }),
-  // The answer has the backup's secret. Whoever reaches this socket can read all data anyway.
+  // Brings the backup up to date, and answers how to read it. After a failed check, `damaged` names
+  // the files' objects that could not be read. The answer has the backup's secret. Whoever reaches
+  // this socket can read all data anyway.
   backup: call({
     request: (damaged?: readonly string[]) => ({ head: { damaged } }),
     async *serve({ peer, head: { damaged } }) {
@@ -315,8 +317,9 @@ export const calls = {
     serve: ({ peer, head, signal }) => peer.revoke(peerIdOf(head), { signal }),
     answer: json<ResultOf<'revoke'>>()
   }),
-  // Blocks the peer's thread, so that a backup can copy a database of the app between two of its
-  // writes. The answer goes first, and tells the command that it may begin.
+  // Blocks the peer's thread, so that the app writes nothing while a backup copies one of the app's
+  // databases. The answer is sent before the thread blocks, and tells the command that it may
+  // begin.
   holdStill: call({
     request: (forMs: number) => ({ head: { forMs } }),
     serve:

@@ -4,8 +4,8 @@
  *
  * A *step* is one synchronous call into the peer, and an *effect* is I/O that the peer asks for.
  * Each step runs to completion. Messages to the peer itself and re-entrant calls (from a listener)
- * are queued and run next, in order. The effects of a write wait until the storage says that it is
- * durable.
+ * are queued and run next, in order. An effect that writes to the storage can carry further
+ * effects, such as an acknowledgement. Those wait until the storage says that the write is durable.
  *
  * A step that throws is a bug. It is reported, the effects it had already produced are performed,
  * and the peer continues: one failing key must not affect the others.
@@ -51,8 +51,8 @@ export interface DriverDependencies {
   settle(call: number, outcome: CallOutcome): void
   report(event: ProtocolEvent): void
   /**
-   * Every batch passes through this, which marks it if it may use the space that a full storage
-   * keeps in reserve.
+   * A full storage keeps some space in reserve, so that deletes still succeed. Every batch of rows
+   * passes through this function, which marks how much of that reserve the batch may use.
    */
   readonly withReserve: (batch: readonly StorageOperation[]) => readonly StorageOperation[]
   /**
@@ -86,7 +86,7 @@ export class Driver {
   /** Counts of storage writes, by which a monitor finds a disk that hangs. */
   readonly writes = { begun: 0, ended: 0 }
   /**
-   * These listeners are called after each batch of steps, when anything in the peer may have
+   * These listeners are called after each burst of steps, when anything in the peer may have
    * changed.
    */
   readonly onStepped: Set<() => void> = new Set()
@@ -99,8 +99,8 @@ export class Driver {
   #stepping = false
   #isAfterStepsPending = false
   /**
-   * True from the end of a write to the storage until `#afterSteps` has run the work that the write
-   * has made due.
+   * True if a write to the storage has ended since `#afterSteps` last ran. `#afterSteps` then runs
+   * the work that is due at once, without a timer.
    */
   #hasWritten = false
   #stopped = false
@@ -403,8 +403,8 @@ export class Driver {
   }
 
   /**
-   * Runs once after a batch of steps: it calls the `onStepped` listeners, and keeps one timer for
-   * the protocol's earliest deadline.
+   * Runs once after a burst of steps, in a microtask: it calls the `onStepped` listeners, and keeps
+   * one timer for the protocol's earliest deadline.
    *
    * Work that a commit has made due runs at once, without that timer. An example is the page of a
    * change feed that tells of the committed write. A timer would take a millisecond, so that page

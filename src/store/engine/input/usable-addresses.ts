@@ -27,7 +27,7 @@ export function sortAddresses(
 }
 
 /**
- * Checks the addresses given to `join`. That takes libp2p, so only a running peer can do it.
+ * Checks the addresses of a call of `peer.join()`. `addressCheck` checks those in the options.
  *
  * @throws `ERR_SECRET_REQUIRED` for an address beyond this machine in a cluster without a secret,
  * `ERR_BOOTSTRAP_ADDR` when no address can be used

@@ -21,13 +21,13 @@ const answerMsMax = 2000
 export class AllParts {
   /** The latest counts. A part that several tabs share is there once. */
   counts: readonly PartCount[] = []
-  /** True if all tabs had verified their recent work before these counts were taken. */
+  /** True if no tab's `verify` was still running when these counts were taken. */
   isVerified = false
   readonly #tabs: ReadonlySet<AskParts>
   readonly #clock: Clock
   /**
-   * The tabs that were asked for a count and have not answered yet. They are not asked again
-   * meanwhile, and `erase` skips them.
+   * The tabs that were asked for a count and have not answered yet. A tab that hangs stays here, so
+   * it is not asked again, and `erase` does not wait for it.
    */
   readonly #unresponsive = new Set<AskParts>()
   readonly #verifying = new Set<AskParts>()
@@ -70,7 +70,8 @@ export class AllParts {
     for (const ask of this.#tabs) {
       if (this.#unresponsive.has(ask)) continue
       await ask(isForced ? 'erase by force' : 'erase').catch((error: unknown) => {
-        // The question is aborted if the tab has no parts any more, or has to connect again.
+        // Two failures are ignored: the tab is gone, or the request was aborted, which happens if
+        // the tab has no parts any more or has to connect again.
         const isAborted = isStoreError(error) && error.code === 'ERR_ABORTED'
         if (!(error instanceof CallerGone) && !isAborted) throw error
       })

@@ -87,6 +87,11 @@ function diagnoseStart(start: Uint8Array): string {
   )
 }
 
+/**
+ * Cuts the bytes of a backup into *frames*. A frame is a length in 4 bytes, a body, and a checksum
+ * that also covers the checksum before it. After the first line come a frame with the head, a frame
+ * for each block, and an empty frame that marks the end.
+ */
 class FrameReader {
   readonly #chunks: AsyncIterator<Uint8Array, void>
   #rest: Uint8Array = new Uint8Array(0)

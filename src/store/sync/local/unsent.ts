@@ -19,8 +19,8 @@ import { RingHolders } from './ring-holders.ts'
 type Dependencies = Pick<Run, 'ringPeer' | 'options'>
 
 /**
- * The options decide whether this is a full replica. The ring could not, because a full replica
- * that is leaving is no longer in it.
+ * Returns the `Holders` that fit this peer. It tells a full replica by its options, and not by its
+ * place in the ring, because a full replica that is leaving is no longer in the ring.
  */
 export function holdersOf({ ringPeer, options }: Dependencies): Holders {
   return ringPeer.member !== undefined && isFullyReplicated(options) && options.weight > 0
@@ -46,10 +46,14 @@ export function whereCopiesAre(
 }
 
 /**
- * True if the device may hold writes from before it met the cluster, for which no hint shows that
- * the servers lack them. That is so while it is *settling*, which means that it waits to become an
- * owner, and is still transferring its partitions (`owed`). Each owner that confirms a partition
- * adds a Merkle hash, so a partition without `hashes` has reached no owner yet.
+ * True if the device may hold writes that no server has, although they have no hints. Say that
+ * Ada's device has written alone, before it met the cluster. It knew of no other owner, so it made
+ * no hints. Once it has met the cluster, it is *settling*, which means that it waits to become an
+ * owner, and it transfers its partitions to their owners.
+ *
+ * `owed` has the partitions of that transfer. A partition's `hashes` has one Merkle hash for each
+ * owner that has confirmed it. So if `hashes` is empty, no owner is known to have Ada's writes
+ * there.
  */
 function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   return (
@@ -65,8 +69,8 @@ export function mayBeUnsent(run: Dependencies, key: Uint8Array): boolean {
 }
 
 /**
- * Counts the keys that might be lost with this storage, except those named in `counted`. The
- * `doomed` peers are about to be deleted too, so their copies do not count
+ * Counts the keys that might be lost with this storage, except those in `counted`, which the caller
+ * has counted already. The `doomed` peers are about to be deleted too, so their copies do not count
  * ({@link Holders.keysAtRisk}).
  */
 export function unsentKeys(

@@ -100,6 +100,8 @@ export class DeliveredWrites {
     this.#steps.sender.markVerified(entry)
     if (wasRepetition) this.#steps.rows.update(entry)
     if (record.siblings.some(({ request }) => request === entry.request)) {
+      // The write is still a current value. The answer to a repetition did not show that, so the
+      // local view is told here.
       if (wasRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
       return
     }
@@ -145,14 +147,16 @@ export class DeliveredWrites {
       if (!receipt.isRetained && receipt.isUnreadRepetition) return
     }
     this.#dependencies.metrics.count('outbox.resent')
+    // `true` is `isAccepted`: no call waits for this resend, so a failure cannot reject one.
     const state = new Waiting(true)
     state.isResend = true
     state.echo = receipt.earlierEcho
     entry.mayBeStoredElsewhere = true
     if (!receipt.mayBeOfOtherAttempt) {
-      // The resent write gets a new dot, but later writes that were lost with it know it by its old
-      // one. So the entry adds the old dot to its context, and lists it as its *former dot*. The
-      // owners can then put the resent writes in their first order
+      // Say that Ada adds tea to a cart, Ben takes it out, and a restore loses both writes. Both
+      // devices resend, and Ada's write gets a new dot. Ben's write must still supersede hers, but
+      // its context names only her old dot. So her entry adds that dot to its context, and lists it
+      // as its *former dot*. The owners can then put the resent writes in their original order
       // (`dynamo/core/versions/lost-dots.ts`).
       //
       // That is skipped if the dot may be of another attempt. Say that Ada repeats an update under
@@ -186,8 +190,11 @@ export class DeliveredWrites {
     // any age, unless it has been resent and the owners have answered that they know it.
     if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
     if (mayHaveBeenReaped(this.#dependencies, entry)) return true
-    // The acknowledgement is recent, so only a repetition can have been reaped. It counts as
-    // deleted if it has had its one resend or gets none, unless the write itself was made just now.
+    // The acknowledgement is recent. If it answered a first attempt, the write is recent too, and
+    // so it was lost. If it answered a repetition, the write may be old. It is then taken as
+    // deleted, provided that both of these hold:
+    // - No resend is left that could tell. The write has had its one resend, or is not retained.
+    // - The write is not known to be too young for a delete and a reaping.
     const willNotBeResent = receipt.isUnreadResend || !receipt.isRetained
     return (
       receipt.isUnreadRepetition &&

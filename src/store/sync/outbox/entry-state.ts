@@ -98,10 +98,13 @@ export class Waiting {
   /** True if the write had been acknowledged, and a read then showed that the owners lack it. */
   isResend = false
   /**
-   * True if the next edit of the key may continue this entry's *series*. A series numbers the
-   * successive offline edits that were coalesced into one entry, so that the owners can ignore an
-   * older one of them (`continueSeries` in `entry.ts`). It may be continued only once, and only in
-   * the run that made the entry.
+   * True if the next edit of the key may continue this entry's *series*. Say that Ada, offline,
+   * sets a key to 1, 2 and 3. Each edit's entry replaces the one before, and takes the next number
+   * in one series. If a backup of her device later sends 2, the owners ignore it for its lower
+   * number (`continueSeries` in `entry.ts`).
+   *
+   * A series must not fork, or the owners could ignore a real edit. So an entry can have only one
+   * successor, and only in the run that made the entry.
    */
   isEndOfSeries = false
   /**
@@ -110,16 +113,20 @@ export class Waiting {
    */
   awaitsCommit = false
   /**
-   * How often the write was *rebased* since it was last refused: sent again after a rejection,
-   * usually with only its user's change on top of the owners' value (`rebasing.ts`).
+   * How often the write was *rebased*. If the owners' validation rejects a write, the entry does
+   * not become `refused` at once. The device first tries again, usually with only its user's own
+   * change applied to the owners' value (`rebasing.ts`). This count limits those tries. The app's
+   * `retry()` of a refused write resets it.
    */
   rebases = 0
   /** The owners' context when the write was last rebased. */
   lastRead: CausalContext = emptyContext
   /**
-   * True if the write was rejected, and all that it does is to remove something that the owners
-   * have lost in a restore, as when Ben unticks a box whose tick is lost. Later edits of the key do
-   * not need this write, and so are not refused with it.
+   * True if the owners have rejected the write, and it only removes something that they no longer
+   * have. Say that Ben ticks a box, and the servers are then restored from a backup that lacks his
+   * tick. He unticks the box, and the owners reject that write. Usually the later edits that build
+   * on a refused write are refused with it. But Ben's later edits do not need this removal, so they
+   * stay in the queue.
    */
   onlyRemovesLost = false
 
@@ -220,8 +227,9 @@ export class Receipt implements Dot, Version {
    */
   mayBeOfOtherAttempt = false
   /**
-   * The owners' record as it was read after a caller's repetition. It is shown in place of the
-   * write, since only they know what the first attempt superseded. Set it by `Entries.setReadBack`.
+   * The owners' record, as it was read after the app had retried a write that the owners had
+   * already. The device shows this record in place of the write, because only the owners know what
+   * the first attempt has superseded. Set it by `Entries.setReadBack`.
    */
   readBack: WholeRecord | undefined
   /** True if this acknowledges a resend (`Waiting.isResend`), until a read has found the write. */

@@ -28,11 +28,15 @@ export interface Flight {
   readonly turn: string
   /** The flights that must be acknowledged first. Empty for an entry of the lowest waiting rank. */
   after: readonly Flight[]
-  /** Resolves when its put has left, or never will. The flights behind it must not leave before. */
+  /**
+   * Resolves when this flight's put has been sent, or never will be. The flights behind this one
+   * must not be sent before that.
+   */
   readonly left: PromiseWithResolvers<void>
   /**
-   * The rank of the flights that name this one in their `after`, or `Infinity` while none does. A
-   * flight of a still higher rank need not name it, because it waits for those flights.
+   * The rank of the flights that name this one in their `after`, or `Infinity` while none does. Say
+   * that B of rank 2 names A of rank 1. Then C of rank 3 names only B, because waiting for B means
+   * waiting for A too.
    */
   followedFrom: number
 }
@@ -56,7 +60,11 @@ export class Pipeline {
     this.#order = order
   }
 
-  /** The entries up to this rank may be sent, or offered to {@link join}. */
+  /**
+   * The highest rank that the sender may consider. While the pipeline has room, it is the lowest
+   * rank with an unsent entry, which the sender offers to {@link join}. Otherwise it is the lowest
+   * rank that is not acknowledged yet.
+   */
   get lastRank(): number {
     const isOpen = !this.#isBroken && this.#flights.size < this.#windowSize
     return isOpen ? this.#order.firstUnsentRank : this.#order.firstRank

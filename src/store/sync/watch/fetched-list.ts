@@ -52,7 +52,10 @@ export class FetchedList {
     return this.#following !== undefined
   }
 
-  /** A list on the disk cannot be read without its grant, as when nobody is signed in. */
+  /**
+   * True if the app can read the whole list offline. The disk must have all of it, and the ticket
+   * must have its grant, which is missing while nobody is signed in.
+   */
   get isReady(): boolean {
     const isGranted =
       this.#dependencies.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
@@ -85,9 +88,9 @@ export class FetchedList {
   }
 
   /**
-   * Stops fetching. The cache does not evict a list for which `isFollowed` is true, and it stays
-   * true here on purpose. While the peer stops, its last reads still add copies to the cache, which
-   * would otherwise push this list out.
+   * Stops fetching, but leaves `isFollowed` true on purpose, because that flag keeps the cache from
+   * evicting this list. While the peer stops, its last reads still add copies to the cache. Without
+   * the flag, those copies could push this list out.
    */
   stop(): void {
     this.#following?.abort()

@@ -220,9 +220,9 @@ export class KeyWatch implements ViewWatch {
   async #load(): Promise<void> {
     const { peer, key } = this.#dependencies
     const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
-    // On a full replica a key without a row is absent, and the first read will say so in a moment.
-    // If the absence were loaded here, readers would first get it as `'kept'`, which means possibly
-    // outdated. So it is left to that read.
+    // If a full replica has no row for the key, the first read will say in a moment that the key is
+    // absent. Loading the absence here would show it to readers as `'kept'` first, which means
+    // possibly outdated. So nothing is loaded, and that read reports it.
     const isLeftToRead = peer.run.protocol.isFullReplica && stored?.record.siblings.length === 0
     if (stored === undefined || isLeftToRead) this.#items.refresh(key)
     else this.#items.load(stored)
@@ -261,15 +261,17 @@ export class KeyWatch implements ViewWatch {
 
   /**
    * True if the wait after a read must end, although no notice has come. That read began at
-   * `lastReadMs`. `absences` is how often this peer had by then been away for so long that a delete
-   * may have been made and reaped meanwhile. If that count has risen, the key is read again.
+   * `lastReadMs`. `absences` is the peer's count of its long absences at that time. If the count
+   * has risen since, the peer has been away for so long that the key may have been deleted and
+   * reaped, so it is read again.
    */
   #isReadDue(lastReadMs: number, absences: number): boolean {
     const { peer, key } = this.#dependencies
     const { protocol, clock } = peer.run
     if (this.#usableList() !== undefined) return true
     // While this peer is cut off, only its own writes change the key, and those reach the watch
-    // without a read. One more read only turns `#from` to `'kept'`.
+    // without a read. A read is due only if `#from` is still `'owners'`, so that it becomes
+    // `'kept'`.
     if (isCutOff(peer, key)) return this.#from !== 'kept'
     const wasAway = absences !== protocol.absences
     if (wasAway || this.#from === 'kept' || !protocol.isFollowed(this.#leaseSubject)) return true
@@ -309,6 +311,8 @@ export class KeyWatch implements ViewWatch {
     const { key } = this.#dependencies
     const list = this.#dependencies.list()
     if (list === undefined) return undefined
+    // If the key is being copied from a watch of the whole list, that goes on even while the list's
+    // feed has fallen behind.
     if (list === this.#sourceList)
       return list.followsWholeList || list.isCurrent(key) ? list : undefined
     return list.isCurrent(key) && hasAll(list.confirmed(key), this.#item?.record ?? emptyRecord)

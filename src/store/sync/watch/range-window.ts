@@ -65,9 +65,9 @@ export class RangeWindow {
   readonly span: Span
   limit: number
   /**
-   * A barrier: the number of the reader's last `markWatch` call. The next patch brings it back, and
-   * the reader then knows that it has all writes that were answered before that call
-   * (`patches.ts`).
+   * The number of the reader's last `markWatch` call, which works as a barrier. The next patch
+   * carries this number. When the reader sees it, the reader knows that its copy has all writes
+   * that were answered before that call (`patches.ts`).
    */
   mark = 0
   readonly #peer: WatchedPeer
@@ -256,8 +256,10 @@ export class RangeWindow {
   }
 
   /**
-   * Returns a patch without items, which says that nothing is known of the range. The first such
-   * patch is sent only when the device is offline, so that the reader does not wait in vain.
+   * Returns a patch without items, which says that nothing is known of the range. While the device
+   * is online, the reader just waits for the owners' items, and gets no first such patch. Offline
+   * no items will come, so the reader is told. After that, it gets another whenever the state
+   * changes.
    */
   #unknownPatch(): RangePatch | undefined {
     const isEditable = this.#peer.run.connectivity.isOffline
@@ -321,6 +323,7 @@ export class RangeWindow {
   #stateOf(visibleSpan: Span, isFirstLoad: boolean): RangeState {
     const { watched } = this.#feed
     const { reverse } = this.#range
+    // A window that has just ceased to be current still counts as current for `staysCurrentMs`.
     const isCurrent =
       this.#isCurrent || (this.#sentState?.from === 'owners' && this.#isWaitingForOwners)
     const edge = reverse ? visibleSpan.from : visibleSpan.before

@@ -154,9 +154,9 @@ export class WatchedList {
   /**
    * Call when somebody else has written this item. Say that the device has all messages of a chat
    * up to 99, and now reads number 199 alone. It may have missed those in between. So if the item
-   * is new here, the complete span around it is cut short before it. That is not needed within the
-   * `current` spans. Those are the followed spans of a feed that is live right now, and so brings
-   * every new item.
+   * is new to this device, the complete span that contains it is made to end before the item. The
+   * `current` spans are exempt: a live feed follows them right now, so no item there can have been
+   * missed.
    */
   recordArrival(name: string, current: readonly Span[]): void {
     const record = this.items.all.get(name)?.record
@@ -178,9 +178,10 @@ export class WatchedList {
 
 /**
  * The parts of complete spans that lie within `bounds`. Parts of two spans are not joined, because
- * each span was complete at a different moment. A device that had all of A to M on Monday, and all
- * of N to Z on Friday, may lack an item B from Wednesday. Joined, the spans would pass for a whole
- * state that the list never had.
+ * each span was complete at a different moment. Say that a device read A to M on Monday, and N to Z
+ * on Friday. On Wednesday Ada added B, and on Thursday she added P. The device has P and lacks B,
+ * but the list never had P without B. A joined span would claim that this is a whole state of the
+ * list.
  */
 function eachWithin(complete: readonly Span[], bounds: readonly Span[]): readonly Span[] {
   return complete.flatMap(span => intersection([span], bounds))

@@ -8,11 +8,11 @@
  * server has sockets only for its share of the clients, and sessions only with the clients that use
  * its keys. Above this layer, a session is a connection like any other.
  *
- * A peer's part in this is its `ForwardingRole` (`role.ts`), of which there are two. A client's
- * role opens sessions. A member's role is the gateway of its own clients, and also serves the
- * clients of other gateways. This class hands the role every outgoing message, and every incoming
- * frame that was forwarded, which arrives wrapped in an *envelope*. The other calls go to the real
- * network.
+ * Clients and members do different things here, so each has its own implementation of
+ * `ForwardingRole` (`role.ts`). A client's role opens sessions. A member's role is the gateway of
+ * its own clients, and also serves the clients of other gateways. This class hands the role every
+ * outgoing message, and every incoming frame that was forwarded, which arrives wrapped in an
+ * *envelope*. The other calls go to the real network.
  */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
@@ -80,7 +80,8 @@ export class ForwardingNetwork implements JoiningNetwork {
   }
 
   /**
-   * The protocol names the peers that it wants connections to. A client's role chooses among them.
+   * Takes the peers that the protocol wants connections to. A member passes them all to the real
+   * network. A client passes them to its role, which chooses its gateway among them.
    */
   want(peers: readonly WantedPeer[]): void {
     if (!this.#setting.ringPeer.gate.isClient) return this.#network.want(peers)
