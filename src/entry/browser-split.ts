@@ -37,9 +37,9 @@ rowMigration.provide(async () => (await importMigrations()).migration)
  *
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
  * for bad options (all problems in one); `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`,
- * `ERR_STORE_LOCKED` (32 tabs with `tabs: 'each'`), `ERR_STORE_VERSION`, `ERR_STORE_CLUSTER` when
- * the storage cannot be used, or another tab uses it with a newer version or other options;
- * `ERR_NO_TAB` in a service worker while no tab is open
+ * `ERR_STORE_LOCKED` (with `tabs: 'each'`, if 32 tabs are open already), `ERR_STORE_VERSION`,
+ * `ERR_STORE_CLUSTER` when the storage cannot be used, or another tab uses it with a newer version
+ * or other options; `ERR_NO_TAB` in a service worker while no tab is open
  *
  * @example const peer = await createPeer({ cluster: 'shop', storage: 'shop-data' })
  */
@@ -57,10 +57,11 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
 /**
  * Merges this device's copy of a group into the peer of another invite, with its versions, deletes
  * and unsent edits, and then deletes that copy. `from` has the old peer's options. The call works
- * offline, and sends the old group nothing. If it fails or is interrupted, repeat it: the old copy
- * may take no more writes. The old peer stops in all tabs.
+ * offline, and sends the old group nothing. The old peer stops in all tabs. If the call fails or is
+ * interrupted, repeat it, because the old copy may already refuse new writes.
  *
- * @throws StoreError `ERR_READ_ONLY` if only `to` is read-only; the errors of `createPeer` and `import`
+ * @throws StoreError `ERR_READ_ONLY` if `to` is read-only and the old copy is not; the errors of
+ * `createPeer` and `import`
  *
  * @example const old = readInvite(localStorage['link']); if (old) await moveGroup({ ...old, storage: old.cluster }, peer)
  */

@@ -27,7 +27,7 @@ export function copyNameOf(location: string): string {
   return `dynamesh-rebuilding:${location}`
 }
 
-/** Opens that database. `undefined` if there is none. */
+/** Opens the database that `copyNameOf` names. Resolves to `undefined` if there is none. */
 export async function connectToCopy(location: string): Promise<IDBPDatabase | undefined> {
   const copy = await connectIfThere(copyNameOf(location))
   return copy && wrap(copy)
@@ -35,8 +35,8 @@ export async function connectToCopy(location: string): Promise<IDBPDatabase | un
 
 export interface ConnectOptions {
   /**
-   * False for an opener that lost its connection and comes back. A missing database then means that
-   * the browser removed it.
+   * False for a tab that had the storage open, has lost its connection, and connects again. If the
+   * database is missing then, the browser has removed it, and it must not be created anew.
    */
   readonly mayCreate: boolean
   /** The browser closed the connection, or somebody wants to delete the database. */
@@ -53,6 +53,8 @@ export async function connect(
     const opening = openDB(name, storedLabel, {
       upgrade(database, oldVersion, _newVersion, transaction) {
         void unwatched(transaction.done)
+        // A tab that only reconnects has had the database at this version. If the database needs an
+        // upgrade now, it was removed meanwhile, and the abort keeps it from being created again.
         isGone = !mayCreate
         if (isGone) return transaction.abort()
         if (oldVersion === 0) for (const store of STORES) database.createObjectStore(store)

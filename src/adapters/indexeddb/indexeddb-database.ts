@@ -50,8 +50,9 @@ import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /**
  * Each new opener stores the previous epoch as a key in `meta`, which makes the previous opener's
- * commits fail (`passFence`). This many of those keys are kept. An opener whose key is gone still
- * reports no commit as successful, because each commit also reads the current epoch.
+ * commits fail (`passFence`). Only the latest of those keys are kept, up to this number. An opener
+ * so old that its key is gone is no longer stopped by that key. But each commit also reads the
+ * current epoch, so that opener still gets an error, and never takes a commit for successful.
  */
 const FENCES_MAX = 1024
 
@@ -150,8 +151,9 @@ export class IndexedDbDatabase {
   }
 
   /**
-   * Runs `work`, and rejects if the browser closes the connection. Chromium then never ends a
-   * transaction that was told to commit.
+   * Runs `work`, and rejects if the browser closes the connection meanwhile. Without this, `work`
+   * could hang: once the connection is closed, Chromium fires no more events for a transaction on
+   * which `commit()` was called.
    */
   run<Result>(work: (database: IndexedDbDatabase) => Promise<Result>): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
@@ -303,7 +305,8 @@ export class IndexedDbDatabase {
   async shortenLog(total: number): Promise<void> {
     if (!this.#log.isInCheckpoint) {
       // A checkpoint never deletes the log's last entry, which may have hundreds of rows. So an
-      // empty entry is appended first.
+      // empty entry is appended first. That one is then the last, and the checkpoint can delete all
+      // entries that have rows.
       await this.#apply({ rows: [], large: [], total, hasSpace: true })
       this.#log.beginCheckpoint()
     }
@@ -372,9 +375,11 @@ export class IndexedDbDatabase {
     const done = unwatched(completion(transaction))
     try {
       const stored = unwatched(resultOf<unknown>(transaction.objectStore('meta').get('epoch')))
-      // In Chromium a failing request aborts the transaction, so it may be committed at once.
-      // Firefox goes through with such a commit. There, and with the fence `epoch`, the transaction
-      // stays open until the epoch is read, and the abort below takes the rows back.
+      // The fences `key` and `seal` work by a request that fails. In Chromium, that failure aborts
+      // the transaction even after `commit()`, so `commit()` can be called at once. Firefox would
+      // commit in spite of the failed request. So outside Chromium, and always with the fence
+      // `epoch`, the transaction stays open until the stored epoch has been read. If that has
+      // changed, the abort below undoes the writes.
       const isFencedByRequest = fence !== 'epoch' && isChromium()
       if (isFencedByRequest && fence === 'key')
         passFence(transaction.objectStore('meta'), this.epoch)
@@ -523,6 +528,7 @@ async function acquireEpoch(
   options: DatabaseOptions
 ): Promise<AcquiredEpoch> {
   try {
+    // The last argument is `hasSpace`. At the quota, a second try does without any write.
     return await tryAcquireEpoch(connection, options, true)
   } catch (error) {
     if (!isQuotaExceeded(error)) throw error

@@ -7,7 +7,8 @@
  * (`socket-window.ts`). A WebSocket does not tell what has arrived, so the queue sends pings
  * between the chunks, and each pong acknowledges the bytes before its ping. As in FQ-CoDel, a
  * circuit that had nothing queued need not wait for a whole round, so a handshake overtakes ten
- * photos. Control messages, such as heartbeats and credit, do not go through this queue.
+ * photos. Control messages, such as heartbeats and those of flow control, do not go through this
+ * queue.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import { SocketWindow } from './socket-window.ts'
@@ -15,7 +16,7 @@ import { headerBytes, type RelayMessage } from '../../relay-formats/rendezvous.t
 
 export type Send = (message: RelayMessage | Uint8Array<ArrayBuffer>) => void
 
-/** The bytes that wait for one circuit. A circuit without any has no backlog. */
+/** The bytes that wait for one circuit. A backlog exists only while it has bytes. */
 interface Backlog {
   readonly circuit: number
   readonly pieces: Uint8Array[]

@@ -3,8 +3,8 @@
  * queued for a back end (`README.md`). Both phases use them: `deciding.ts` accepts or refuses the
  * action, and `action-run.ts` applies its effects.
  *
- * The app's `apply` has its effects in *steps*, such as sending a mail. Each step's result is
- * stored in a *record*, so that a later attempt skips that step.
+ * The app's function `apply` divides its side effects into *steps*, such as sending a mail. Each
+ * step's result is stored in a *record*, so that a later attempt skips that step.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
@@ -55,7 +55,10 @@ export interface RetryState {
   readonly unrecorded: Map<string, string>
   /** The results of steps that a stored record cannot hold whole, kept for a retry. */
   readonly results: Map<string, CachedResult>
-  /** The keys of the steps' large records, which are emptied when the action is answered. */
+  /**
+   * The keys of the steps' records that hold a large result. Once the action has its answer, those
+   * results are removed to save space.
+   */
   readonly largeRecords: Set<string>
 }
 
@@ -69,13 +72,17 @@ export interface Attempt {
    */
   readonly name: string
   readonly retryState: RetryState
-  /** The unique names, such as a seat, that the action takes while it is decided. */
+  /**
+   * The names that only one action may hold, such as a seat, and that this action reserves while
+   * the app's `decide` runs.
+   */
   readonly claims: Claims
   /** When the records that the attempt writes expire. */
   readonly expiresAt: number
   /**
-   * True if the action is so old that a back end of release 0.3.0 may have answered it, and all
-   * records of that have expired since. Such an action is refused, because it might run twice.
+   * True if the action is so old that a back end of release 0.3.0 may have answered it, and the
+   * records of that answer would have expired by now. Nothing tells whether the action has run, so
+   * it is refused, and cannot run twice.
    */
   readonly mayBeForgotten: boolean
   /** What the attempt is doing, or was doing when it threw. */

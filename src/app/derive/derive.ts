@@ -56,12 +56,13 @@ export function derive<Source, Value, Group = undefined>(
     new Deriver(realEnvironment, peer, viewOf(own), onError as typeof printDeriveError)
   const { from, fromGroups, into, intoGroups, rows } = own
   const flow = { from: sideOf(from.list, fromGroups), into: sideOf(into.list, intoGroups) }
-  // `takeOver` compares this call with earlier ones, by the names of the lists that they write.
-  // `intoGroups` may be any object with `changes`, and need not have the property `list`. There is
-  // then no name to compare, so such a call just starts.
+  // Of the calls that write the same lists, `takeOver` lets the latest run, and pauses an earlier
+  // one whose `rows` or source differs. It compares the lists by their names. `intoGroups` is
+  // usually an array of names or a collection, but any object with `changes` is allowed. If such an
+  // object has no `list` name, `scopes` is `undefined`. Nothing can then be compared, so the
+  // derivation starts without `takeOver`.
   if (flow.into.scopes === undefined) return start()
-  // The latest call for these lists runs. An earlier call with another `rows` or another source
-  // pauses, and resumes when the latest derivation is stopped.
+  // The array has the options that must be identical for two calls to run side by side.
   return takeOver(peer, flow, [rows, from.list, fromGroups], start)
 }
 

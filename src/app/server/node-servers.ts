@@ -53,10 +53,11 @@ export class NodeServers {
   }
 
   /**
-   * Finds the server that has received a request, in order to take its WebSockets. Next.js and
-   * SvelteKit give a route neither a WebSocket nor their server. But a diagnostics channel of
-   * Node.js tells which server has sent a response. A device makes a plain request, for the list of
-   * peers, before it opens a WebSocket, so the server is found in time.
+   * Notes a request that the app's route is answering, so that `#onResponseFinished` can find its
+   * server and take that server's WebSockets. Next.js and SvelteKit give a route neither a
+   * WebSocket nor their server. But a diagnostics channel of Node.js tells which server has sent a
+   * response. A device makes a plain request, for the list of peers, before it opens a WebSocket,
+   * so the server is found in time.
    */
   findServerOf({ headers, url }: Request): void {
     this.#hostsBeingAnswered.set(headers.get('host') ?? new URL(url).host, true)
@@ -81,9 +82,9 @@ export class NodeServers {
   }
 
   /**
-   * Patches the server's `emit` and `close`. A listener could not keep a request from the other
-   * listeners, and that of Next.js or Vite would answer it too. The patch goes before all of them,
-   * also before those that are added later.
+   * Patches the server's `emit` and `close`. Adding a listener would not do, because a listener
+   * cannot hide a request from the other listeners, and Next.js or Vite would then answer the
+   * request too. The patched `emit` runs before all listeners, even those that are added later.
    */
   #intercept(server: Server): void {
     if (this.#takesRequests.has(server)) return
@@ -180,7 +181,8 @@ function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): s
  * Makes the server emit upgrades for the mesh's path. Without a listener for `upgrade`, Node.js
  * treats a request with that header as a plain one. With a listener, it emits every such request as
  * an upgrade. But Java's client offers an upgrade to HTTP/2 with every request, and the app must go
- * on answering those. So `shouldUpgradeCallback` keeps them plain.
+ * on answering those. So `shouldUpgradeCallback` has Node.js treat them as plain requests, unless
+ * the app listens for upgrades itself.
  */
 function listenForWebSockets(
   server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean }

@@ -93,21 +93,27 @@ export interface ServerOptions<
    */
   readonly key?: string | undefined
   /**
-   * Where the app backs itself up while it runs, such as `'s3://plumbers/backup'`. An app without a
-   * store restores itself from there. `false` ignores the variable. After a clean stop, the next
-   * machine takes over without waiting. A long restore logs its progress, and waits up to ten
-   * minutes for a bucket that goes away. If it is killed, the next start keeps the uploads that
-   * have arrived.
+   * Where the app backs itself up while it runs, such as `'s3://plumbers/backup'`. If the app
+   * starts without a store, it restores itself from there. With `false` there is no backup, even if
+   * `DYNAMESH_BACKUP` is set. After a clean stop, the next machine takes the backup over without
+   * waiting.
+   *
+   * A long restore logs its progress. If the bucket becomes unreachable, the restore waits for up
+   * to ten minutes. If the process is killed during a restore, the next start keeps the uploads
+   * that were restored already.
    * @default the variable `DYNAMESH_BACKUP`, or else none
    */
   readonly backup?: string | BackupOptions | false | undefined
   /**
-   * The URLs of all machines that run this app, such as `'http://10.0.0.1:3000'`. Each stores the
-   * data, and one with an empty folder starts once it has got them from the others. All need the
-   * same `key`, and their files in a bucket. A machine that has its data only warns if no other
-   * answers, but if it has known others, it is not ready until it reaches one. A store without any
-   * user's data counts as empty, unless it has met another machine or written the backup. While an
-   * empty machine gets the data, it may warn that its own URL does not answer.
+   * The URLs of all machines that run this app, such as `'http://10.0.0.1:3000'`. Each machine
+   * stores the app's data. All need the same `key`, and must store their files in a bucket.
+   *
+   * A machine with an empty folder starts only once it has got the data from the others. Meanwhile
+   * it may warn that its own URL does not answer. A store without any user's data counts as empty
+   * too, unless it has met another machine or written the backup.
+   *
+   * A machine that has its data starts even if no other machine answers, and logs a warning. But if
+   * it has met other machines before, it does not report itself as ready until it reaches one.
    * @default the variable `DYNAMESH_MACHINES`, with commas between them
    */
   readonly machines?: readonly string[] | undefined
@@ -127,18 +133,21 @@ export interface ServerOptions<
   /**
    * The addresses or networks of your proxies on other machines, whose `X-Forwarded-For` is
    * trusted. A proxy on this machine is always trusted. Name `172.16.0.0/12`, for example, for a
-   * proxy outside of a container. A visitor could forge that header, so behind any other proxy all
-   * visitors share the rate limit of one address.
+   * proxy outside of a container. If a request comes through a proxy that you have not named, the
+   * header is ignored, because a visitor could have forged it. All visitors behind that proxy then
+   * share the rate limit of one address.
    * @default the variable `DYNAMESH_PROXIES`, with commas between them
    */
   readonly proxies?: readonly string[] | undefined
   /**
-   * Confirms that you intend to start with an empty folder or a new key. Either can also mean that
-   * a volume was lost, and an empty store would then tell each device that its lists are empty, and
-   * take its unsent work. So without this option, the server refuses to start, or keeps away the
-   * devices that have the app's earlier data. Browsers work offline meanwhile. With `true`, the
-   * server starts, and lets those devices in from then on. The first start with a key of your own
-   * needs it too.
+   * Confirms that you intend to start with an empty folder or a new key. The first start with a key
+   * of your own needs this option too.
+   *
+   * An empty folder or a new key can also mean that a volume was lost. An empty store would then
+   * tell each device that its lists are empty, and the devices would hand their unsent work to that
+   * wrong store. So without this option, the server refuses to start, or turns away the devices
+   * that have the app's earlier data. Those browsers work offline meanwhile. With `true`, the
+   * server starts, and lets those devices in from then on.
    * @default true if the variable `DYNAMESH_START_ANEW` is 1
    */
   readonly startAnew?: boolean | undefined
@@ -235,8 +244,8 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    */
   fromOtherMachines(this: void, request: Request): Promise<Response>
   /**
-   * Says who is logged in, for `renderedEntries`. Unlike your own `login`, it refuses a user who has
-   * signed out offline.
+   * Says who is logged in, for `renderedEntries`. A user who has signed out offline still has a
+   * valid cookie, so your own `login` would accept her. This call refuses her.
    *
    * @example const login = await mesh.login(new Request('http://localhost/'))
    */
@@ -266,9 +275,9 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    * Lets running actions and jobs end, for up to 20 seconds. Then it closes the WebSockets, and frees the
    * folder. Your own HTTP server stays open, and `/mesh` answers 503.
    *
-   * On one of several `machines`, it first fails `/mesh/health/ready`, and serves for 12 more
-   * seconds, so that a balancer can drain it. If nobody has asked that route in the last minute,
-   * it serves for three.
+   * On one of several `machines`, it first lets a load balancer move the traffic away:
+   * `/mesh/health/ready` begins to fail, and the machine goes on serving for 12 seconds. If nobody
+   * has asked that route in the last minute, it goes on for only three seconds.
    *
    * @example process.once('SIGTERM', () => void mesh.stop().finally(() => process.exit()))
    */

@@ -28,6 +28,7 @@ interface Exporting {
 
 interface ExportCounts {
   readonly entries: number
+  /** How many of the entries were exported as their stored bytes, and not as decoded values. */
   readonly asBytes: number
   /** The number of entries that a table could not hold, if there are any. */
   readonly leftOut?: number
@@ -86,7 +87,8 @@ export async function writeLines(
   } finally {
     terminal.redraw('')
   }
-  // A name that the model does not know is more likely mistyped than empty.
+  // Nothing was found. If the app's model does not know the list either, the user has probably
+  // mistyped its name, so that is an error and not an empty export.
   if (entries + leftOut === 0 && formats.optionsOf(selection.list ?? '') === undefined)
     throw new StoreError('ERR_NOT_FOUND', `There is no entry of ${selection.text}.`)
   await write(Buffer.from(text))
@@ -95,7 +97,8 @@ export async function writeLines(
 
 /**
  * Writes CSV in two passes: the entries go to a temporary file, from which `table` then makes the
- * text.
+ * text. `reader` says who gets that text: a `'spreadsheet'` opens a saved file, a `'program'` reads
+ * the standard output, and a `'person'` at a terminal gets only printable characters.
  */
 export function writeTable(
   exporting: Exporting,

@@ -6,9 +6,9 @@
  * retires the old id (`keys/farewell.ts`). When he is back, his *card*, his entry in the group's
  * list of people, publishes the farewell.
  *
- * But Ben's laptop may still use the old id, and would be left out of the group's next link. So the
- * farewell is held back until his *keyring*, through which his devices share their keys, no longer
- * has that key.
+ * But Ben's laptop may still use the old id. If that id were retired, the laptop would not be given
+ * the group's next link. So the farewell is held back until his *keyring*, through which his
+ * devices share their keys, no longer has that key.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'

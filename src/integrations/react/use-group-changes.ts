@@ -13,7 +13,10 @@ import type { Peer } from '../../store/api/peer.ts'
 
 /** A call that the user can force after a warning. */
 export interface ForcibleCall<Risk> {
-  /** What the last `run` has refused to risk. Warn the user, because the next `run` goes on. */
+  /**
+   * The risk because of which the last `run` was refused. Warn the user of it, because the next
+   * `run` makes the call in spite of that risk.
+   */
   readonly risk: Risk | undefined
   /** Makes the call, and resolves to false if that has set `risk`. Any other error rejects. */
   readonly run: () => Promise<boolean>
@@ -81,7 +84,10 @@ const risksOfForgetting: Partial<Record<string, 'unsent edits' | 'no owner' | 'o
   ERR_MAILBOX: 'offline'
 }
 
-/** The value of `useLinkReplacement`. The risk `'old links stay'` says that no relay can erase the old mailbox. */
+/**
+ * The value of `useLinkReplacement`. The risk `'old links stay'` says that the old link's mailbox
+ * cannot be erased now, so whoever has the old link can still read it.
+ */
 export interface LinkReplacement extends ForcibleCall<'old links stay'> {
   /**
    * Who gets the new link. `'members follow'`: the user is an owner, so the members switch by
@@ -92,8 +98,8 @@ export interface LinkReplacement extends ForcibleCall<'old links stay'> {
 }
 
 /**
- * For a dialog that confirms `groups.replaceLink`. In a group without an owner, it first fetches and
- * erases the old mailbox. `effect` is about the group as it was when the component appeared.
+ * For a dialog that confirms `groups.replaceLink`. In a group without an owner, `run` first fetches
+ * and erases the old mailbox. `effect` is about the group as it was when the component appeared.
  *
  * @example const { effect, risk, run } = useLinkReplacement(groups, group, peer)
  */

@@ -37,7 +37,7 @@ const tables = new WeakMap<object, SyncedTable>()
 /**
  * The options for `createCollection` of TanStack DB. Its rows are the entries of `collection`, and
  * follow them change by change. Its `insert`, `update` and `delete` are writes of `collection`, so
- * they work offline, and an update states only what it changes.
+ * they work offline, and an update writes only the fields that it changes.
  *
  * Spread the result to add options of TanStack DB, such as `gcTime`. A table that is joined, or
  * sorted with a `limit`, needs an index, which the options `autoIndex` and `defaultIndexType` make
@@ -56,7 +56,10 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     scope === undefined ? source : source.in(scope)
   const shape = new RowShape(checked.groups !== undefined, checked.field)
   shape.checkFits(source.type)
-  /** Each collection that was made of these options has a run while it is started. */
+  /**
+   * An app may make several TanStack DB collections from one result of this function. Each of them
+   * has a `SyncRun` here for as long as it syncs.
+   */
   const runs = new Set<SyncRun>()
   let scopes: Scopes = checked.groups ?? [undefined]
 
@@ -82,7 +85,8 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
       for (const run of runs) run.follow(scopes)
     },
     acceptMutations: async ({ mutations }, others = []) => {
-      // As an argument of `map`, this function gets an index in place of the other tables.
+      // If the app passes this function to an array's `map`, `others` is the index of an item. That
+      // means no other tables.
       const accepted = [table, ...(typeof others === 'number' ? [] : others.map(tableOf))]
       if (accepted.includes(undefined))
         throw new StoreError(

@@ -31,7 +31,10 @@ function partAt(path: string): Part {
   return [Number(start), Number(end)]
 }
 
-/** True if these chunks are the file that `name` names. Its hash is that of their joined hashes. */
+/**
+ * True if these chunks are the file that `name` names. A file's hash is the SHA-256 of the
+ * concatenated hashes of its chunks.
+ */
 export function matchesName(
   name: string,
   chunkHashes: readonly Uint8Array[],

@@ -4,10 +4,10 @@
  * of commits. Each segment is first uploaded as an object of its own.
  *
  * To keep the number of objects small, 30 segments are merged into one object, 30 of those into
- * one, and so on. An object's `level` counts its merges: a single segment has level 0, and 30 of
- * them make an object of level 1. A merge only concatenates segments, so the backup can still be
- * restored up to any one of them. The server keeps its recent objects in memory, so a merge
- * downloads nothing.
+ * one, and so on. An object's `level` counts its merges: an object with a single segment has level
+ * 0, and 30 objects of one level make one of the next. A merge only concatenates segments, so the
+ * backup can still be restored up to any one of them. The server keeps its recent objects in
+ * memory, so a merge downloads nothing.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { streamObjectBytes } from '../../dynamo/core/limits.ts'
@@ -36,7 +36,10 @@ export class Compactor {
     this.#stream = stream
   }
 
-  /** Call for each segment that was sent. Returns the merge that this has begun, if any. */
+  /**
+   * Call for each segment that was sent. If the segment starts a merge, this returns the promise of
+   * that merge.
+   */
   add(number: number, segment: Uint8Array): Promise<void> | undefined {
     this.objects++
     const buffered = this.#buffered

@@ -28,10 +28,12 @@ export interface RestoreRecord {
    */
   readonly backupAtMs: number
   /**
-   * The time spans whose writes the recent restores have lost, as a flat list: backup time, restore
-   * time, backup time, and so on. It ends with the last backup's time, whose span ends at `atMs`. A
-   * device needs them for the keys that it may no longer read. It cannot read those keys to see
-   * whether its writes have survived, so it assumes that each write made within a span is lost.
+   * The time spans whose writes the recent restores have lost. Each span lasts from the time of a
+   * backup to the time of its restore. The list is flat, and leaves out the end of the last span,
+   * which is `atMs`. After two restores it is `[first backup, first restore, second backup]`.
+   *
+   * A device needs the spans for the keys that it may no longer read. It cannot read those keys to
+   * see whether its writes have survived, so it assumes that each write made within a span is lost.
    */
   readonly lostSpansMs?: readonly number[]
   /**

@@ -6,7 +6,10 @@ export type Release = () => void
 interface Demand {
   /** How many permits the work needs. The default is one. */
   readonly weight?: number
-  /** Work with the same key never overlaps. A waiter whose key is held lets others pass. */
+  /**
+   * Work with the same key never overlaps. While a waiter's key is in use, the waiters behind it
+   * may enter before it.
+   */
   readonly key?: string
   /** Ends the wait with the signal's reason. It takes no permit from work that has entered. */
   readonly signal?: AbortSignal | undefined
@@ -116,7 +119,8 @@ export class Semaphore {
 export const requestsAtOnce = 32
 
 /**
- * A worker pool. All work has ended when it rejects, so nothing goes on behind the caller's back.
+ * Runs `work` for each item, with `atOnce` workers. After a failure it rejects only when all
+ * running work has ended, so nothing goes on behind the caller's back.
  *
  * By default no further item begins after a failure. With `'continue'` only the failed worker ends.
  * That is for work such as removals, where one unreachable key must not hold up the others.

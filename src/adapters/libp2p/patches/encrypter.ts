@@ -10,7 +10,7 @@ import { optionalPart, optionalParts } from './private-parts.ts'
 type EncrypterFactory = ReturnType<typeof noise>
 type Secured = Parameters<ConnectionEncrypter['secureOutbound']>[0]
 
-/** Larger messages are not worth the copy. */
+/** Joining the chunks of a message copies them. Above this size, that costs more than it saves. */
 const coalescedBytesMax = 128 * 1024
 /**
  * From this size on, the copy costs more than handing the chunks to a TCP socket, which can join
@@ -79,9 +79,10 @@ interface Decoder {
 }
 
 /**
- * Noise finds the end of every chunk by catching an exception, stack trace included. This patch
- * reports an incomplete length prefix as a length that has not arrived, which stops the decoder
- * without one.
+ * Noise's decoder reads length-prefixed messages until it runs out of bytes. It notices that only
+ * because reading the next prefix throws, so each chunk that arrives costs an exception with a
+ * stack trace. With this patch, an incomplete prefix reads as the length of a message that has not
+ * arrived yet. The decoder then waits for more bytes, and nothing is thrown.
  */
 function avoidExceptions(connection: object): void {
   const stream = optionalPart<{ readonly decoder: unknown }>(

@@ -6,9 +6,9 @@
  * process from a microtask. Here such writes are dropped: they would have been lost anyway, and the
  * close event follows.
  *
- * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of
- * such frames kept a peer busy for 1.5 s. So only a few frames are accepted until the other peer is
- * *admitted*, which means that its hello was accepted.
+ * Yamux answers every ping and opens every stream, which costs the receiver more than it costs the
+ * sender: 240 kB of such frames kept a peer busy for 1.5 s. So only a few frames are accepted until
+ * the other peer is *admitted*, which means that its hello was accepted.
  *
  * Yamux queues those answers without a bound: 24 MB of pings from a peer that did not read the
  * answers took 450 MB of memory. Here the connection is aborted once too many answers are unread.
@@ -52,7 +52,9 @@ export function patchedYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactor
 
 /**
  * Throws `ERR_CONFIG` if the installed version of yamux lacks the private method that
- * `withFrameLimit` patches. Without this check, that would show only when connections fail.
+ * `withFrameLimit` patches. Without this check, that would show only when connections fail. The
+ * function is registered as a libp2p service, so that it runs when libp2p is set up. The empty
+ * result is that service.
  */
 export function checkYamux({ logger }: { readonly logger: ComponentLogger }): object {
   const unconnected = {

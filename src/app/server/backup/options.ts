@@ -41,13 +41,14 @@ export interface BackupOptions {
    */
   readonly retentionDays?: number | undefined
   /**
-   * An edit is sent after this time, with all that have followed it.
+   * How long the server waits before it uploads an edit. The edits that are made meanwhile go into
+   * the same upload.
    * @default the variable `DYNAMESH_BACKUP_DELAY_MS`, or 1,500
    */
   readonly delayMs?: number | undefined
   /**
-   * Another machine may take over when this one has been silent for so long. An idle app sends three
-   * requests in that time.
+   * If this machine has written nothing to the backup for so long, another machine may take the
+   * backup over. To prevent that, an idle app sends the bucket three requests in that time.
    * @default the variable `DYNAMESH_BACKUP_TAKEOVER_MS`, or 45,000
    */
   readonly takeoverMs?: number | undefined

@@ -3,10 +3,10 @@
  * `dynamesh backup`. Each database becomes one file.
  *
  * SQLite can read a database that has a write-ahead log without blocking its writers, so such a
- * database is copied through SQLite. Reading any other would take a lock that makes the app's
- * writes fail or wait. So its file is copied without a lock, and the copy counts only if no write
- * came in between. A busy app is asked to delay its writes for that. If all that fails, the
- * database is read under the lock after all.
+ * database is copied through SQLite. To read a database without such a log, SQLite would take a
+ * lock that makes the app's writes fail or wait. So its file is copied without a lock, and the copy
+ * counts only if no write came in between. A busy app is asked to delay its writes for that. If all
+ * that fails, the database is read under the lock after all.
  */
 import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
@@ -83,7 +83,8 @@ async function copyBetweenWrites(
     // After two failed attempts, the app is too busy to leave a gap. So it is asked to block its
     // event loop, and with that its writes, for as long as a copy takes.
     if (attempt > 1) {
-      // The app's users get their answers between two attempts.
+      // The app answers no request while it holds still. So this waits until the previous hold is
+      // over, and then for the length of one copy, in which the app can serve its users.
       await pause(Math.max(heldUntilMs - performance.now(), 0) + lastCopyMs)
       const holdMs = backoffMs(attempt, { firstMs: lastCopyMs, longestMs: holdStillMsMax })
       // An app that has stopped meanwhile cannot be asked, but then it writes nothing either.

@@ -111,7 +111,8 @@ export class LostFiles {
       if (saved !== undefined) await write(path, saved.bytes, saved.read())
       else await write(path, (await stat(file)).size, createReadStream(file))
     }
-    // The copies were written to the app's folder, and an app with a bucket needs them there.
+    // The copies were written to the app's folder. If the app stores its files in a bucket, they
+    // are moved on into that bucket.
     if (bucket && toCopy.length > 0) await moveUploads(uploads, bucket, undefined, () => {})
   }
 
@@ -176,6 +177,7 @@ export class LostFiles {
     const { uploads = '' } = this.#locations
     if (process.getuid?.() !== 0) return
     let owner = await stat(uploads)
+    // If root owns `uploads` too, the owner of the folder above it is taken for the app's user.
     if (owner.uid === 0) owner = await stat(dirname(uploads))
     const foldersAndFile = path.split('/').map((_, at, all) => join(...all.slice(0, at + 1)))
     for (const name of [...foldersAndFile, '.drafts', '.'])

@@ -10,8 +10,10 @@
  * Each field begins with a *tag*: its number times 8, plus its wire type. A *varint* has seven bits
  * of an integer in each byte, lowest first, and the bit 0x80 says that another byte follows.
  *
- * UTF-8 is encoded by hand. For a short key that is several times as fast as `TextEncoder`, which
- * would also change the stored bytes of a lone surrogate to those of U+FFFD.
+ * UTF-8 is encoded by hand. For a short key that is several times as fast as `TextEncoder`. The two
+ * also differ for a malformed text: `TextEncoder` turns a lone surrogate into U+FFFD, whereas this
+ * code encodes it like any other code point. Using `TextEncoder` would therefore change stored
+ * bytes.
  */
 import { partAsHex, toMapKey } from './bytes.ts'
 import { StoreError } from '../errors.ts'
@@ -182,7 +184,10 @@ export class Writer {
     return start
   }
 
-  /** Ends a nested message: replaces the guess by its length. */
+  /**
+   * Ends a nested message. `begin` has written a guessed length, which this replaces by the real
+   * one.
+   */
   end(start: number): void {
     // The body begins after the guessed length, a varint whose last byte is below 0x80.
     let bodyStart = start + 1

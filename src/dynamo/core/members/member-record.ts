@@ -36,7 +36,10 @@ import { isGone, type MemberStatus } from './member-status.ts'
 /** A member record as it is signed. */
 export interface UnsignedMember {
   readonly peerId: PeerId
-  /** 0 or more; higher outranks all sequences of lower ones. */
+  /**
+   * 0 or more. The record with the higher incarnation is the newer one, whatever their sequences
+   * are.
+   */
   readonly incarnation: number
   /** 0 or more; {@link evictedSequence} for `evicted` and for nothing else. */
   readonly sequence: number
@@ -56,8 +59,9 @@ export interface UnsignedMember {
   /** Multiaddr texts by which it can be dialled, best first. */
   readonly addresses: readonly string[]
   /**
-   * For `left` and `evicted`: the departure's number, one above the highest that its issuer knew.
-   * Otherwise 0. Decides the order in which departed members are forgotten.
+   * Departures are numbered, so that departed members are forgotten in the order in which they
+   * went. In a record with the status `left` or `evicted`, this is that number, one above the
+   * highest that the issuer knew. In any other record it is 0.
    */
   readonly ending: number
   /** Who signed: the peer itself, or for `evicted` possibly another. */
@@ -171,9 +175,9 @@ export function isFirstRun({
 
 /**
  * True for a transient client, which other peers leave out of their views because nothing depends
- * on it. It stores nothing, is not durable, and was in no view in an earlier run. That is so in two
- * cases: this is the first run of its storage, or it is a device that has never finished settling.
- * Such a device has the incarnation 0 in all its runs until then.
+ * on it. It stores nothing, is not durable, and was in no view in an earlier run. A peer was in no
+ * earlier view if this is the first run of its storage, or if its incarnation is 0. A new device
+ * has the incarnation 0, in however many runs, until it has finished settling.
  */
 export function isTransientClient(member: UnsignedMember): boolean {
   const { weight, durable, status } = member

@@ -18,8 +18,9 @@ import type { Instant } from '../machine/io.ts'
  */
 const outlierFactorMax = 2
 /**
- * The cap counts this much work time as part of the timeout. Before the first sample the round
- * trip's part is 0, so the cap would otherwise be 0 too.
+ * For the cap on a sample, the timeout is taken to be this work time plus the round-trip timeout.
+ * The round-trip timeout is 0 before the first sample, so without the work time the cap would be 0
+ * too.
  */
 const usualWorkMs = 1000
 /**
@@ -36,7 +37,7 @@ interface ReplyTime {
   variationMs: number
   /** When a part of a large message moved last. */
   movedMs: number
-  /** Since when parts had been moving then, without a pause. */
+  /** When the latest transfer began. Parts have moved without a pause from then until `movedMs`. */
   movingSinceMs: number
 }
 

@@ -141,15 +141,19 @@ export class DiskWait {
     return nowMs - (this.#open.oldest?.sinceMs ?? nowMs)
   }
 
-  /** How long the open writes take at the best recent rate (Little's law). */
+  /**
+   * Estimates how long the disk needs to finish all open writes. That is `openMs` (Little's law),
+   * or the time that the disk has been silent, if that is longer.
+   */
   drainMs(nowMs: number): number {
     return Math.max(this.openMs, this.#silentMs(nowMs))
   }
 
   /**
-   * A lower bound for `drainMs`, which can be far too high: a disk that has taken three seconds for
-   * one write may commit the next hundred together in the same time. So load shedding goes by this
-   * bound, unless a timeout has been exceeded lately.
+   * An optimistic estimate of how long the disk needs to finish all open writes. The estimate of
+   * `drainMs` can be far too high: a disk that has taken three seconds for one write may commit the
+   * next hundred together in the same time. So load shedding normally uses this lower bound. It
+   * turns to `drainMs` only if writes have lately waited longer than their timeout.
    *
    * The bound makes two assumptions in the disk's favour. The time of the quickest write is a fixed
    * cost, which a larger commit pays only once. And the commit under way may be nearly done, so the
@@ -182,7 +186,10 @@ export class DiskWait {
     return Math.min(this.#openBytes, extrapolationMax * -this.#negatedBytes.value) * msPerByte
   }
 
-  /** A disk that has ended no write for a while is expected to need as long again. */
+  /**
+   * Returns how long the disk has had open writes without ending any. The estimates assume that a
+   * disk which has been silent for that long needs at least as long again.
+   */
   #silentMs(nowMs: number): number {
     return Math.min(nowMs - this.#endedAtMs, this.oldestMs(nowMs))
   }

@@ -24,7 +24,10 @@ export interface GroupRecord {
   readonly id: string
   readonly name: string
   readonly invite: Invite
-  /** The storages that the group has from earlier links. Read it through `left-links.ts`. */
+  /**
+   * The group's storages on this device that began under earlier links. Read the field through
+   * `left-links.ts`.
+   */
   readonly movingFrom: readonly LeftStorage[]
   /** Is set once the user has replaced the link, or has confirmed a replacement. */
   readonly hasMoved?: true
@@ -71,8 +74,8 @@ const store = 'groups'
 
 export class GroupRecords {
   /**
-   * The name of the database, which also names the channel and the locks. No peer's storage can
-   * have this name.
+   * The name of the database, which the tabs also use to name their broadcast channel and their Web
+   * Locks. No peer's storage can have this name.
    */
   readonly name: string
   /**
@@ -128,10 +131,9 @@ export class GroupRecords {
    * Stores a record in today's form, so that this tab takes over a move that release 0.9.0 has left
    * half done.
    *
-   * That release stored `movingFrom` in another form, which a read converts in memory. An ordinary
-   * write keeps the old form on the disk, because a tab of 0.9.0 may still be working on the move.
-   * It does so whenever `movingFrom` is the very array that was read (`movingFromOnDisk`). This
-   * method copies the array, and so the converted form is stored.
+   * An ordinary write leaves that release's form of `movingFrom` on the disk, as long as the record
+   * still has the very array that was read (`movingFromOnDisk` says why). This method writes a copy
+   * of the array, and so today's form is stored.
    *
    * Call it only under the group's lock for moves, so that no other tab is in the middle of one.
    */
@@ -185,10 +187,10 @@ export function nextUse(records: readonly GroupRecord[]): number {
 }
 
 /**
- * The stored form of each `movingFrom` that was read. A write that leaves this field alone puts the
- * stored form back. A record may show a half-done move because a tab of release 0.9.0 is copying
- * the group's data right now, and that tab would delete the wrong storage if the field changed
- * under it.
+ * Maps each `movingFrom` array that was read to the form that it has on the disk. Release 0.9.0
+ * stored the field in another form, which a read converts in memory. A tab of that release may be
+ * copying the group's data right now, and would delete the wrong storage if the field changed under
+ * it. So a write that has not replaced the array puts the stored form back.
  */
 const movingFromOnDisk = new WeakMap<GroupRecord['movingFrom'], StoredGroup['movingFrom']>()
 

@@ -1,7 +1,7 @@
 /**
  * Works out who is in a group, from two sources.
  * - The *roster* is the owner's signed announcement of the group's current invite link, and lists
- *   the people who were given that link (`../formats/roster.ts`). Roles come from it alone.
+ *   the people who were given that link (`../formats/roster.ts`). Only the roster gives roles.
  * - The *directory* is a list in the group's own data. Under each link, each device writes a *card*
  *   into it, with its peer id, and its person's key and name. Any member can write any card.
  *
@@ -260,8 +260,9 @@ function orderedMemberIds(
 ): readonly string[] {
   const { keys, link } = membershipOf(group)
   const hasRoles = rosterWithRolesOf(group) !== undefined
-  // This device's person may have been removed. Her device then stays at the old link, under which
-  // she still has a card, and her own page must not list her as a member.
+  // Say that this is Cy's device, and Cy has been removed. The device never gets the new link, and
+  // under the old link Cy still has a card. Her own page must not list her as a member because of
+  // that card.
   const isRemovedSelf = (id: string): boolean =>
     link.isRemoved === true && keys.some(key => key.id === id)
   // With roles, the invite names the key that the owners share, which is no person.
@@ -275,7 +276,10 @@ function orderedMemberIds(
   return [...new Set([...owners, ...others])].slice(0, peopleMax)
 }
 
-/** Adds to each id what the roster says of that person. A newcomer, whom it lacks, is a member. */
+/**
+ * Adds to each id what the roster says of that person. A newcomer whom the roster does not list yet
+ * gets the role `member`.
+ */
 function listedPeople(
   group: KnownGroup,
   ids: readonly string[],

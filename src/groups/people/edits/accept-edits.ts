@@ -145,8 +145,9 @@ function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<str
     const origin = originOf(actor)
     if (!memberDevices.has(origin?.device ?? actor)) return false
     // The vector has two kinds of names:
-    // - An actor's name, whose `origin` says on which device the actor began. Cy's value may have
-    //   an actor that the group's value lacks, because the group may have lost it with a delete.
+    // - An actor's name, whose `origin` says on which device the actor began. An actor that the
+    //   group's value lacks is no sign of forgery. The group's entry may have been deleted since Cy
+    //   saw it, and the actor's count is then gone with it.
     // - A device's own name, which has no `origin`. Its number is a time, and says that the value
     //   includes the device's actors up to that time, without listing them. That is a claim about a
     //   member's edits too, so Cy may neither add such a name nor raise its number.
@@ -181,8 +182,9 @@ export async function accept(
   if (!isMemberDot(original)) dots.push(original)
   const seen = { context: withDots(emptyContext, dots), writes: [] }
   // `put` takes only a context that is *sealed*, which means authenticated for the key. `get`
-  // normally does that. This context is built by hand, so it is sealed here, in a way that every
-  // peer with a mailbox accepts.
+  // normally does that. This context is built by hand, so it is sealed here. The seal of a page's
+  // first visit serves for that, because it derives from the group's secret, and every peer with a
+  // mailbox accepts it.
   const context = sealContext(
     firstVisitSeal(PublicPeer.internalsOf(peer).engineLink.options),
     key,

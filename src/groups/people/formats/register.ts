@@ -97,6 +97,7 @@ export class Register<Document> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const names = await listingAt(this.#port)
       const head = names.at(-1)
+      // The register is empty, or the caller knows its document already. There is nothing to fetch.
       if (head === undefined || seen.includes(head)) return { names, isSeen: head !== undefined }
       const segment = await this.#port.read(head)
       // Another writer has replaced the segment since the listing.
@@ -148,6 +149,7 @@ export class Register<Document> {
     names: readonly string[],
     known: readonly SignedSegment[]
   ): Promise<readonly SignedSegment[]> {
+    // `append` never adds to a log that has reached `logMax`, so a longer listing is not genuine.
     if (!canGrow(names.slice(0, -1))) throw forgedError()
     const fetch = async (name: string, index: number): Promise<SignedSegment> => {
       const bytes = await this.#port.read(name)
@@ -248,6 +250,7 @@ export async function fromAnyRelay<Result>(
 }
 
 export async function listingAt(port: MailboxPort): Promise<readonly string[]> {
+  // `list` resolves to `undefined` if the listing has the given digest, here that of an empty one.
   const names = (await port.list(listingDigest([]))) ?? []
   if (isListing(names)) return names
   throw forgedError()

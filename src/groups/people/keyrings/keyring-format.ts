@@ -11,13 +11,16 @@
  * | format | the keyring                                                              |
  * | ------ | ------------------------------------------------------------------------ |
  * | 2      | was made by a lockout, after its person had lost a device                |
- * | 3      | has an entry with `abandoned` links, whose edits must not be brought along |
+ * | 3      | has an entry with `abandoned` links, which she had before a removal      |
  * | 1      | is any other                                                             |
  *
- * The first row that applies decides. Release 0.9.0 would misread a keyring of format 2 or 3, and
- * the number makes it fail instead. For the same reason, a roster of format 2 is stored under the
- * name `rosterTwo`, where that release does not look. Release 0.10.0 reads these numbers and this
- * name, so they must not change.
+ * The first row that applies decides, so a keyring from a lockout always has format 2. The edits
+ * that she has made under an abandoned link must not reach the group if she is invited again.
+ *
+ * The numbers protect devices that still run release 0.9.0. That release would misread a keyring of
+ * format 2 or 3. A number other than 1 makes it fail instead. It would also misread a roster of
+ * format 2, so such a roster is stored in the field `rosterTwo`, where it does not look. Neither
+ * the numbers nor that name may change, because release 0.10.0 reads them.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import { checkedInvite } from '../../../store/engine/invite/invite.ts'

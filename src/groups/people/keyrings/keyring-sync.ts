@@ -33,7 +33,10 @@ import { keyBytesOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, Register } from '../formats/register.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 
-/** Each sync asks all relays of a keyring, so the groups add at most this many. */
+/**
+ * A keyring is also stored at the relays of its person's groups. Each sync asks all of a keyring's
+ * relays, so at most this many are taken from the groups.
+ */
 const groupRelaysMax = 4
 
 /**
@@ -179,8 +182,10 @@ async function syncRegister(
     if (hasSameJsonText(merged, document)) return head
     const written = await register.write(names, merged, host.environment)
     if (written === undefined) continue
-    // The written keyring may give a renamed group's label a new version. Merging it back stores
-    // that version on the device, so that the user's next rename gets a higher one.
+    // A group's *label* is the user's name for it, with a version number. If she has renamed a
+    // group on this device, the written keyring has that label with the next version. Merging the
+    // keyring back stores that version on the device too, so that her next rename gets a higher
+    // one.
     await mergeIntoDevice(host, address, merged)
     return written
   }

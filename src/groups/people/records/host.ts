@@ -1,7 +1,8 @@
 /**
  * Defines what a device stores about its user and her groups, and `PeopleHost`, through which the
- * rules of `groups/people/` reach storage and relays. A browser, an always-on copy and a simulated
- * device each supply a host. `stored-form.ts` has the records' spelling on disk.
+ * rules of `groups/people/` reach storage and relays. A browser, an always-on copy (a member that
+ * keeps running without a page) and a simulated device each supply a host. `stored-form.ts` has the
+ * records' spelling on disk.
  *
  * | word     | means                                                                               |
  * | -------- | ----------------------------------------------------------------------------------- |
@@ -96,7 +97,11 @@ export interface KnownGroup {
   readonly id: string
   readonly name: string
   readonly invite: Invite
-  /** The storages that the group has from earlier links. Read it through `left-links.ts`. */
+  /**
+   * The group's storages on this device that began under earlier links. A storage keeps its name
+   * when the link changes, so this is how it is found again. Read the field through
+   * `left-links.ts`.
+   */
   readonly movingFrom: readonly LeftStorage[]
   /**
    * Read this field through `membershipOf`, since it may be missing or describe an earlier link.
@@ -129,12 +134,19 @@ export interface Membership {
    * interrupted change does not do it twice (`../keyrings/new-keyring.ts`).
    */
   readonly movedToKeyring?: string
-  /** The lockout requests that this owner has read, and the cluster at which she last read them. */
+  /**
+   * On an owner's device, the verified requests of people who have lost a device and ask for a new
+   * key. `cluster` names the link that the group had when the requests were stored. After the link
+   * has changed, a request counts only while the roster still lists one of its old ids.
+   */
   readonly lockoutRequests?: {
     readonly cluster: string
     readonly requests: readonly LockoutRequest[]
   }
-  /** The clusters of the links that the person has left, newest first. */
+  /**
+   * The links that the person herself has had before the current one, by their `cluster`, newest
+   * first.
+   */
   readonly former: readonly string[]
   /**
    * The ids of the links that she had before a removal. Edits that her devices have made under them
@@ -142,14 +154,16 @@ export interface Membership {
    */
   readonly abandoned?: readonly string[] | undefined
   /**
-   * The links that are known to be replaced, from the rosters that the person has followed.
-   * `replacementOf` in `membership.ts` makes each entry.
+   * The links that the rosters which she has followed declare to be replaced, whether or not she
+   * ever had them. Each item is the text `SIGNER LINK`, because only the word of a link's own owner
+   * counts (`replacementOf` in `membership.ts`).
    */
   readonly replaced: readonly string[]
   /**
-   * The link that this device had when it first took a newer link from the keyring, without a
-   * roster as proof. A thief can write into the keyring, so a lockout checks that the rosters lead
-   * from here to the current link.
+   * The link that this device had before it first took a newer link from the keyring, without a
+   * roster as proof. Say that a thief has Ada's phone, and writes a link of his own into her
+   * keyring. Her tablet follows that link. When she locks the phone out, the tablet follows the
+   * signed rosters from `ledFrom`, and so notices that they do not lead to its current link.
    */
   readonly ledFrom?: Invite
   /** Signed copies of the rosters of the owner and of former owners (`../rosters/roster-log.ts`). */
@@ -179,8 +193,10 @@ export interface WaitingLockout {
   /** The key that a roster is to list. There are several if two devices have each made one. */
   readonly newKeys: readonly KeyPair[]
   /**
-   * Further old keys that the thief may have, such as those that only her laptop had. They sign the
-   * request so that the owner drops them too, and are on no card.
+   * The person's old keys that are not in `Membership.keys`, but that the thief may have too. Say
+   * that Ada locks out her phone from her tablet, and her laptop later turns out to have a key that
+   * the tablet did not know. That key becomes a stray. Strays are on no card. They only sign the
+   * lockout request, so that the owner drops them too.
    */
   readonly strays: readonly KeyPair[]
 }
@@ -292,8 +308,9 @@ export interface KeyringGroup extends Pick<
   'keys' | 'lockout' | 'retired' | 'former' | 'abandoned' | 'replaced' | 'label' | 'isGuest'
 > {
   /**
-   * The group's id on each device that has the group. The entry is dropped once all these ids are
-   * forgotten.
+   * Each of the person's devices has an id of its own for the group (`KnownGroup.id`), and this
+   * lists them. The entry is dropped once all of them are in `OwnPerson.forgotten`, which means
+   * that no device has the group any more.
    */
   readonly copies: readonly string[]
   readonly invite: Invite
@@ -341,8 +358,9 @@ export interface OwnPerson {
    */
   readonly unfinishedMove?: { readonly entries: readonly KeyringGroup[] } | undefined
   /**
-   * The id of the keyring that an unfinished lockout has made. A retry of the lockout reuses that
-   * keyring, because no other device has it. So the field is cleared when a device link is made.
+   * The id of the keyring that an unfinished lockout has made. A retry of the lockout may reuse
+   * that keyring, but only while no other device has it. A device link gives the keyring to another
+   * device, so making one clears this field.
    */
   readonly unsharedKeyring?: string | undefined
   /**

@@ -5,8 +5,8 @@
  * - `eraseOldMailboxes` erases the group's data under the replaced links, which a removed person
  *   could still read.
  * - `visitForwards` makes sure that a member who has been away can still find the new link. The
- *   owner announces each link in a signed *roster*. She writes it into a *register*, which is a
- *   mailbox at a relay that is named after her key. When the group gets another owner or other
+ *   owner announces each link in a signed *roster*. She writes it into a *register* at a relay,
+ *   which is a mailbox whose name derives from her key. When the group gets another owner or other
  *   relays, its rosters go to another register. The former register is then a *forward*: its last
  *   roster leads to the new register.
  */
@@ -49,16 +49,17 @@ export async function visitForwards(
   which: 'new' | 'due'
 ): Promise<void> {
   const nowMs = host.environment.wallMs()
-  // A week is often enough, because a relay that has lost its data is noticed sooner: each start
-  // reads the current register, and if that lacks rosters which this device has, the forwards are
-  // restored too (`roster-log.ts`). But after Ada has handed the group to Ben, the current register
-  // is his, and is empty until he signs a roster. A loss would not show there. So until then, each
-  // start visits the forwards.
+  // One visit a week is enough, because a relay that has lost its data is noticed sooner: each
+  // start reads the current register, and if that lacks rosters which this device has, the forwards
+  // are restored too (`roster-log.ts`). But after Ada has handed the group to Ben, the current
+  // register is his, and is empty until he signs a roster. A loss would not show there. So until
+  // then, each start visits the forwards.
   const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
   const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
   const currentLink = rosterOf(group)?.link
   const isNew = ({ visitedMs, roster }: Forward): boolean =>
     visitedMs === undefined && currentLink !== undefined && roster?.link === currentLink
+  // With `Math.abs`, a clock that was set far back does not put off the next visit.
   const isDue = ({ visitedMs = 0 }: Forward): boolean => Math.abs(nowMs - visitedMs) >= everyMs
   const isWanted = which === 'new' ? isNew : isDue
   // Each member stores copies of the signed rosters, and `restore` sends those that the relay

@@ -43,7 +43,8 @@ export function Dialog({ title, onClose, children }: DialogProps): ReactNode {
 }
 
 /**
- * Moves the keyboard's focus to the open dialog. Call it when a control removes itself from there.
+ * Moves the keyboard's focus to the open dialog. Call it when the control that has the focus
+ * disappears from the dialog.
  *
  * @example await groups.people.setName('Ada').then(focusDialog)
  */
@@ -89,8 +90,9 @@ interface TextFormProps {
 
 /**
  * A field of at most `maxLength` characters (200 by default), and a button with the label `action`.
- * The field follows `stored` until the user types. If she has changed nothing, `onUnchanged` replaces
- * `onSubmit`, because a write could undo a friend's edit.
+ * The field shows the current value of `stored` until the user types. If she submits the form
+ * without a change, it calls `onUnchanged` and not `onSubmit`, because writing the old text back
+ * could undo an edit that a friend has made meanwhile.
  *
  * @example const form = <TextForm label='Name' action='Create' onSubmit={name => groups.create({ name })} />
  */

@@ -1,6 +1,6 @@
 /**
- * The layout of an app's data folder: the names in it, its manifest (the *label*), and which files
- * a backup includes. The app may keep files of its own there, such as its accounts.
+ * The layout of an app's data folder: the names in it, its *label* (the file `app.json`), and which
+ * files a backup includes. The app may keep files of its own there, such as its accounts.
  */
 import { lstat, readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -30,12 +30,13 @@ export const appNames = {
 export const isContent = (name: string): boolean => !name.startsWith('.') && name !== 'lost+found'
 
 /**
- * The folder's manifest, which says which cluster it belongs to. It is written last, at the first
+ * The folder's label, which says which cluster it belongs to. It is written last, at the first
  * start and by a restore.
  */
 export interface AppLabel {
   readonly format: 1
   readonly cluster: string
+  /** The public half of the app's key. */
   readonly authority: string
   /**
    * True once an operator has started this folder anew on purpose, has joined it to other servers,
@@ -107,7 +108,8 @@ export async function* savedFilesIn(
   const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
   // The order matters for uploads. A *receipt* in `uploads/.arrived` says that the server has an
   // upload, and is written after it. Hidden names are listed first, so the receipts come before the
-  // uploads, and a backup never has a receipt without its file.
+  // uploads, and a backup never has a receipt without its file. The folder `uploads` itself is
+  // listed after all other names.
   const rank = (name: string): number => {
     if (name.startsWith('.')) return -1
     return parent + name === appNames.uploads ? 1 : 0

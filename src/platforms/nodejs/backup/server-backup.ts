@@ -37,13 +37,16 @@ export interface ServerBackup {
   status(this: void): BackupStatus
   metrics(this: void): string
   /**
-   * Sends what is due and what the bucket has lost, and returns how to read the backup. Pass
-   * `damaged` after a failed check, with the files' objects that could not be read.
+   * Uploads the pending changes and whatever the bucket has lost, and returns what a command needs
+   * to read the backup. A command that has checked the backup and found damage passes `damaged`,
+   * the names of the file objects that it could not read. The server then also uploads a new
+   * snapshot.
    */
   access(damaged?: readonly string[]): Promise<BackupAccess>
   /**
    * Stops the backup and the peer. The files are sent first, while the peer still holds its folder.
-   * Then the peer stops, and the last segment is uploaded, which so has all of the peer's commits.
+   * Then the peer stops. The last segment is uploaded only after that, so that the backup has all
+   * of the peer's commits.
    */
   stop(): Promise<void>
 }

@@ -38,7 +38,7 @@ export class Download {
   readonly #names: readonly string[]
   /** The mailbox's entries that the replica had merged before this download. */
   readonly #merged: Contents
-  /** The entries that the replica has from elsewhere, by place. */
+  /** The entries that the replica has without having merged them from this mailbox, by place. */
   readonly #alreadyStored: ReadonlyMap<string, EntryRef>
   /** The entries of the segments that this download has passed so far. */
   readonly #contents = new Contents()
@@ -80,8 +80,8 @@ export class Download {
     const unmerged = older.filter(name => !known.manifests.has(name))
     this.#reader.readAhead([headName, ...unmerged])
     const head = await this.#reader.read(headName)
-    // If the mailbox has more than this replica, the replica counts as incomplete until it has that
-    // data.
+    // The head's summary says how many keys its writer had. If this device has fewer, and has not
+    // had that writer's data before, its replica counts as incomplete until it has caught up.
     if (!head.summary.isErased)
       run.driver.step(() => run.ringPeer.firstSync.awaitIfLarger(head.summary.source))
     await this.#mergeValues(headName, head)
@@ -114,8 +114,8 @@ export class Download {
     await known.save()
     this.#savedMs = run.clock.monotonicMs()
     // The stored bytes of a segment are discarded once it is merged. Those of the head, and of a
-    // segment with deletes, are kept until the end. If this download is cut short, the next one has
-    // to read them again.
+    // segment with deletes, are kept until the end. If this download is cut short, the next one
+    // needs those segments again, and can then read them without fetching them.
     const isHead = name === this.#names.at(-1)
     if (deletes.length === 0 && !isHead) await partial.discard(name)
   }

@@ -1,9 +1,9 @@
 /**
  * A *mailbox* is the encrypted log of a group's data at a relay. Its files are *segments*, and each
- * holds *entries*, one for each key. This class is what the device has stored about one mailbox, so
- * that a visit downloads only what is new. That is a *checkpoint*, which names the segments that it
- * has merged (`checkpoint.ts`), and for each segment a *manifest*, which lists its entries
- * (`manifest.ts`).
+ * holds *entries*, one for each key. This class keeps track of what the device has merged from one
+ * mailbox, so that a visit downloads only what is new. It stores a *checkpoint*, which names the
+ * merged segments (`checkpoint.ts`), and for each segment a *manifest*, which lists the segment's
+ * entries (`manifest.ts`).
  *
  * The invariant: the replica has durably merged every *live* entry of the checkpoint's segments,
  * which is every entry that no newer segment replaces. All of this is a cache, and without it the
@@ -112,7 +112,10 @@ export class KnownMailbox {
     }
   }
 
-  /** Records that the replica, at this digest, has exactly the entries of the checkpoint. */
+  /**
+   * Records that the replica has exactly the entries of the checkpoint, for as long as the digest
+   * of its content is `localDigest`.
+   */
   markEqual(localDigest: string): void {
     if (localDigest !== this.#checkpoint.localDigest)
       this.#checkpoint = { ...this.#checkpoint, localDigest }
@@ -124,12 +127,13 @@ export class KnownMailbox {
    *
    * That the relay has acknowledged a segment is not enough. To remove Cy, Ada downloads the
    * mailbox, and then announces a new link, which has a new mailbox. If Cy uploads between those
-   * two steps, the group never gets that edit. His device uses the mark to tell him which of his
+   * two steps, the group never gets that edit. Cy's device uses the mark to tell her which of her
    * edits may be lost (`groups/people/edits/uploaded-entries.ts`).
    *
    * Ada's two steps take far less than `settlingMs`. So if a segment is that old and no new link
    * has been announced, any later removal will download it. Therefore call this only just after the
-   * roster has shown that this device's link is still the newest.
+   * *roster*, in which the owner announces new links, has shown that this device's link is still
+   * the newest.
    */
   settle(): void {
     const { names, summary } = this.#checkpoint

@@ -18,7 +18,7 @@ import { withChildSignal } from './child-signal.ts'
 const httpSilenceMs = 1000
 /**
  * The backoff between dials of a relay that answers by HTTP but keeps no socket open, as behind a
- * proxy without upgrades.
+ * proxy that does not pass WebSockets on.
  */
 const redialBackoff = { firstMs: 500, longestMs: 60_000 }
 /** A socket that has lasted this long resets that backoff. */
@@ -30,7 +30,7 @@ export interface TransportOptions extends SocketClientOptions {
 
 export interface SmallRequest<Result> {
   readonly frame: SocketRequest
-  /** The size of the segment that travels. */
+  /** The size of the segment, a file of the mailbox, that this request sends or fetches. */
   readonly bytes: number
   resultOf(answer: SocketAnswer): Result
   byHttp(signal: AbortSignal): Promise<Result>

@@ -64,8 +64,9 @@ const outdatedPrefixes: readonly Uint8Array[] = [
 type StoredSeal = readonly [tag: number, key: readonly number[]]
 
 /**
- * Relabels the storage if its label is that of a former link. Any other foreign label is left for
- * the start to refuse. Resolves to the seals of the former links.
+ * Relabels the storage if its label is that of a former link. A storage with the label of an
+ * unrelated cluster is not touched, and the peer then refuses to start on it. Resolves to the seals
+ * of the former links.
  */
 export async function relabel(
   storage: Storage,

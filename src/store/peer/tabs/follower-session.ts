@@ -2,10 +2,12 @@
  * A follower tab's end of its channel to the leader tab, which runs the peer. `leader-session.ts`
  * is the other end. A session lasts for one *term*, which is one tab's time as the leader.
  *
- * The session sends this tab's calls to the leader. While a call is open, the leader may call back
- * (`back`), as to run the function of an update, and this tab answers. The leader also sends copies
- * of the peer's state (`stateCopy`). The first copy shows that the leader has opened its end, and
- * the session then gives its tab a `Route`, over which that tab makes its calls.
+ * The session sends this tab's calls to the leader. While a call is open, the leader may ask this
+ * tab something in return, by a message of the type `back`. For example, the function that the app
+ * has passed to `update` exists only in this tab, so the leader asks this tab to run it. The leader
+ * also sends copies of the peer's state (`stateCopy`). The first copy shows that the leader has
+ * opened its end, and the session then gives its tab a `Route`, over which that tab makes its
+ * calls.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { Channel, Origin } from '../../../dynamo/ports/origin.ts'

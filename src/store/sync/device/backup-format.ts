@@ -1,7 +1,7 @@
 /**
  * The file format of a backup: a line that names the format, a head, blocks, and an empty block as
- * the end. In format 1 the blocks have only copies. Format 2 adds blocks of revocations and of
- * graves.
+ * the end. In format 1 the blocks have only *copies*, each of which is a key with its record.
+ * Format 2 adds blocks of revocations and of graves.
  *
  * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256
  * that also covers all frames before. So damage, and frames that are missing or out of order, are
@@ -38,18 +38,22 @@ export interface BackupHead {
   /** When the export began, by the wall clock and in cluster time. */
   readonly wallMs: number
   readonly clusterMs: number
-  /** An estimate of the backup's copies, or {@link unknownCopies}. */
+  /** An estimate of how many copies the backup has, or {@link unknownCopies}. */
   readonly copies: number
 }
 
 /**
- * The estimate of a member that has not finished its first sync, and so may lack most of its group's
- * data. The head has no field for that, because a new field would need a new format of backups.
+ * A member that has not finished its first sync may lack most of its group's data. It marks its
+ * backup as incomplete by giving this as the head's `copies`. The head has no flag for that,
+ * because a new field would need a new format of backups.
  */
 export const unknownCopies = 0
 
 export interface BackupEntry extends KeyCopy {
-  /** The copy is of the peer's replica, is a write that it has not sent, or is from its cache. */
+  /**
+   * Where the exporting peer had the copy: in its `'replica'`, in its outbox as an `'unsent'`
+   * write, or in its cache (`'kept'`).
+   */
   readonly kind: 'replica' | 'unsent' | 'kept'
   /** True for each part of a large copy after the first; see `record-parts.ts`. */
   readonly isContinued: boolean

@@ -4,9 +4,9 @@
  *
  * An import is a merge, and makes no new versions. Say that Monday's backup has Ada's "milk", and
  * Ben replaced it with "tea" on Tuesday. After an import on Wednesday, "tea" still supersedes
- * "milk". If Ben deleted "milk", his tombstone supersedes it too. Once the owners have
- * garbage-collected (*reaped*) that tombstone, only its *grave* can do so, a small record that
- * remains of it.
+ * "milk". If Ben deleted "milk", his tombstone supersedes it too. In time the owners
+ * garbage-collect (*reap*) that tombstone, and keep only a small record of it, its *grave*. From
+ * then on, only the grave can keep "milk" from coming back.
  *
  * So a backup is *stale* if it is so old that later deletes may have been reaped. It is refused,
  * unless the option `stale` says what to do:
@@ -139,9 +139,10 @@ function isStale({ protocol }: Run, ageMs: number): boolean {
 }
 
 /**
- * Returns true for an old backup, and throws if the backup may not be imported. The wall clock
- * counts too, because cluster time stops on a peer that is offline, and restarts in a rebuilt
- * cluster.
+ * Returns true if the backup is stale (`isOld` in this file), and throws if it may not be imported.
+ * Its age is measured both in cluster time and by the wall clock, and the greater age counts.
+ * Cluster time alone could make it seem too young, because that time stops on a peer that is
+ * offline, and restarts in a rebuilt cluster.
  */
 function checkHead(
   dependencies: Run,
@@ -169,10 +170,10 @@ function checkHead(
 /**
  * Leaves out the entries that could bring deleted values back. A backup has three kinds of entries:
  * - The exporting peer's unsent writes are always taken.
- * - The copies in its replica are taken unless the backup is old.
- * - Its cached copies may be much older than the backup. One is taken only if the backup is not old
- *   and the copy's values were written recently. Any delete of those values is more recent still,
- *   and so has not been reaped.
+ * - The copies in its replica are taken unless the backup is stale (`isOld`).
+ * - Its cached copies may be much older than the backup. One is taken only if the backup is not
+ *   stale and the copy's values were written recently. Any delete of those values is more recent
+ *   still, and so has not been reaped.
  */
 function withoutStale(
   dependencies: Run,

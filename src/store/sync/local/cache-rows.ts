@@ -21,11 +21,13 @@ export interface CacheRow {
 }
 
 /**
- * True if a record in this peer's own replica must have been deleted, given that the owners
- * answered at `absentMs` that its key is absent. A read may learn of a delete long before the
- * replica does. Without this check, a reload would show the replica's record, and so the deleted
- * item, again. A write from shortly before `absentMs` is not taken for deleted: it may just not
- * have reached the owners yet.
+ * The owners have answered at `absentMs` that a key is absent, but this peer's own replica still
+ * has a record of it. Returns true if that record must have been deleted. A read may learn of a
+ * delete long before the replica does, and without this check a reload would show the deleted item
+ * again.
+ *
+ * The record counts as deleted only if all its writes are older than the answer by half of the
+ * shortest grace period of tombstones. A younger write may just not have reached the owners yet.
  */
 export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boolean {
   return siblings.every(({ wallTime }) => wallTimeMs(wallTime) < absentMs - tombstoneGraceMsMin / 2)
@@ -52,7 +54,7 @@ export function markedSpans(list: string, marks: Iterable<string>): readonly Spa
   return [...marks].map(mark => spanOfMark(list, mark)).filter(({ from, before }) => from < before)
 }
 
-/** {@link spanMarksOf} for names. */
+/** Works like {@link spanMarksOf}, but takes and returns strings in place of bytes. */
 export function spanMarksName(list: string): string {
   return SPAN_MARKS_NAME + list
 }
@@ -69,7 +71,10 @@ export function spanMarksOf(list: Uint8Array): Uint8Array {
 export const SPAN_MARKS: Uint8Array = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 export const SPAN_MARKS_NAME: string = toMapKey(SPAN_MARKS)
 
-/** `undefined` for malformed bytes: the copy counts as lost. */
+/**
+ * Decodes a cached copy: its record, and the wall time at which it was last used. Returns
+ * `undefined` for malformed bytes, and the copy then counts as lost.
+ */
 export function decodeCached(
   value: Uint8Array
 ): { readonly usedMs: number; readonly record: WholeRecord } | undefined {

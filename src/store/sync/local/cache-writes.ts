@@ -114,10 +114,13 @@ export class CacheWrites {
       this.#failedDeletions = new Map()
     } catch (error) {
       this.#failedDeletions = new Map([...this.#failedDeletions, ...due.filter(isDeletion)])
-      // A failed deletion of a claim must be made up for, or a list that has lost an item would
-      // still count as complete after a reload. If the batch had puts, it may have failed only
-      // because those found no space, so its deletions are queued again at once. A batch of
-      // deletions alone is not repeated. Those wait in `#failedDeletions` for the next commit.
+      // The deletion of a claim must not get lost, or a list that lacks an item would still count
+      // as complete after a reload. So it waits in `#failedDeletions`, and goes into every later
+      // commit until one succeeds.
+      //
+      // If the batch had puts, it may have failed only because they found no space. The deletions
+      // may then succeed without them, so they are also queued at once, which causes another
+      // commit.
       const toRetry = batch.some(({ type }) => type === 'put') ? claims : []
       for (const [name, claim] of toRetry)
         if (claim.type === 'delete' && !this.#claims.has(name)) this.writeClaim(claim)

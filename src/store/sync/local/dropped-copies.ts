@@ -6,8 +6,9 @@
  *
  * A server is different. It stores for others, and hands data over to free its disk, which cached
  * copies would fill again. Nor would those copies hear of later deletes. So a server keeps only
- * what its own program has written, has cached, or wants offline. A desktop app with a folder is
- * such a server, and its user expects her own notes on a train.
+ * what its own program has written, has cached, or wants offline. That exception matters for a
+ * desktop app which stores its data in a folder. It is durable, and so counts as a server, but its
+ * user expects to see her own notes on a train.
  */
 import { writerOf } from '../../../dynamo/core/identifiers.ts'
 import { isDeleted, valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
@@ -29,14 +30,20 @@ export class DroppedCopies {
   }
 
   /**
-   * Resolves when the disk has the cached copy, or, if the copy is not cached, when the disk no
-   * longer marks the key's list as complete. It also resolves if that commit fails. The `cause`
-   * says why the replica drops its copy. A `'deleted'` key needs no cached copy. A
-   * `'maybe-deleted'` one must not be cached, since that could show a deleted value. A `'spare'`
-   * copy is one that this peer need not store any more.
+   * Caches a copy that the replica is about to drop, if it is worth keeping. `cause` says why the
+   * replica drops it:
+   *
+   * - `'spare'`: the copy is valid, and this peer just need not store it any more. It is cached,
+   *   unless this is a server that has no use for it (`isUnwanted`).
+   * - `'deleted'`: the key was deleted, so there is nothing to cache.
+   * - `'maybe-deleted'`: the key may have been deleted while this peer was away. The copy is not
+   *   cached, since that could show a deleted value.
    *
    * Whenever a value is dropped without being cached, its list stops counting as complete
    * (`invalidateListOf`). Otherwise an offline user would see a list with a hole as whole.
+   *
+   * The call resolves when the cached copy, or the removal of the list's mark as complete, is on
+   * the disk. It also resolves if that commit fails.
    */
   async keep({ key, record, cause }: Drop): Promise<void> {
     const { cache } = this.#view
@@ -47,6 +54,7 @@ export class DroppedCopies {
       !cache.has(key) &&
       !cache.isInOfflineList(key) &&
       !this.#hasOwnWrite(record)
+    // A tombstone is no item of its list, so dropping it leaves no hole there.
     if (isUnwanted && cause === 'spare' && isDeleted(record)) return
     if (isUnwanted || cause === 'maybe-deleted') cache.invalidateListOf(key)
     else if (isWhole(record)) await cache.keepDropped(key, record)

@@ -102,11 +102,14 @@ export class Acknowledgements {
     const receipt = new Receipt(dot, stamp, writtenAt)
     receipt.isUnreadRepetition = isRepetition
     receipt.mayBeOfOtherAttempt = isRepetition && entry.isUpdate
-    // The owners knew the write, although this entry had not been sent before. If the caller has
-    // chosen the request id, an earlier call may have made the write, with another context. With a
-    // fresh id, it only means that two coordinators got this same attempt.
+    // The owners may know the write although this entry was never sent before. If the caller has
+    // chosen the request id, an earlier call may have made the write, with another context. If the
+    // id was generated, there was no earlier call: two coordinators got this same attempt, and the
+    // context is right as it is.
     if (isRepetition && !wasSent && entry.hasCallersRequestId)
       this.#adoptContextOfFirstAttempt(entry, first, receipt)
+    // A device takes its user's writes even while it reaches nobody, so all its writes count as
+    // going through the outbox. On any other peer, only an entry that has waited there does.
     const isFromOutbox = this.#steps.isDevice || entry.stage === 'waiting'
     this.#becomeHeldOrDelivered(entry, receipt, outcome)
     // A write that went through the outbox counts as a success even if fewer than W peers could be
@@ -175,8 +178,9 @@ export class Acknowledgements {
     const isAtRisk = !options.durable
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isRetained = isAtRisk && this.#steps.isDevice && !isInOwnReplica
-    // A dependent write, such as an app's action, is also logged in the device's journal, from
-    // which it can be submitted again after a restore of the servers (`journal.ts`).
+    // A *dependent* write is one that is sent only after all earlier work, such as an app's action.
+    // It is also logged in the device's journal, from which it can be submitted again after a
+    // restore of the servers (`journal.ts`).
     if (entry.isDependent && this.#steps.isDevice) this.#steps.journal?.keep(entry)
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo

@@ -52,7 +52,10 @@ import type { CallRecord } from './taken-calls.ts'
 export interface Provenance {
   /** The values that the edit was applied to. */
   readonly base?: readonly Pick<SiblingInfo, 'value' | 'expiresAt'>[] | undefined
-  /** True if the rules allow it only after the writes before it, and not in place of them. */
+  /**
+   * True if the app's rules allow this write only once the servers have seen the earlier writes of
+   * its key, so that it must not be coalesced with them.
+   */
   readonly isStep?: boolean | undefined
 }
 
@@ -107,17 +110,17 @@ export class OutboxEntry implements Write {
   /** The entry is sent when no entry of a lower rank waits (`send-order.ts`). */
   rank = 0
   /**
-   * The id of the entry's batch, if one call of `peer.batch` has made both puts and deletes, and
-   * otherwise 0. Such a batch sends its deletes only after all its puts have succeeded. So the
-   * deletes get a later `rank` than the puts, and that rank serves as the id.
+   * If one call of `peer.batch` makes both puts and deletes, the deletes are sent only after all
+   * the puts have succeeded. To that end the deletes get a later `rank` than the puts. All entries
+   * of such a batch have that later rank here, as the id of their batch. Any other entry has 0.
    */
   batch = 0
 
   /** The entry that has taken its place. Whoever waits for this write waits for that one. */
   replacement: OutboxEntry | undefined
 
-  // These three are used only where the servers validate writes by an app's model (`recovery.md`,
-  // "Under a model").
+  // `change`, `endsStep` and `wasBuiltOnLost` are used only where the servers validate writes by an
+  // app's model (`recovery.md`, "Under a model").
 
   /** What its user has changed in a data type, also in the entries that it has replaced. */
   change: OwnChange | undefined
@@ -136,9 +139,10 @@ export class OutboxEntry implements Write {
   /** The request ids of the writes that its writer had seen before they had a dot, latest first. */
   follows = noRequests
   /**
-   * One marker for each series of offline edits that this entry has replaced, beginning with the
-   * series that it ends itself (see `continueSeries`, and `dynamo/core/versions/series.ts`). The
-   * list is empty if the entry has replaced no other.
+   * The markers by which the owners recognise the unsent edits that this entry has replaced
+   * (`continueSeries` explains them). The first marker is that of the entry's own series, in which
+   * it is the latest edit. The others are taken over from the replaced entries, and stand for
+   * earlier series. The list is empty if the entry has replaced no other.
    */
   series = noRequests
 
@@ -208,7 +212,10 @@ export class OutboxEntry implements Write {
     return this.batch === 0 && !(this.state.stage === 'waiting' && this.state.awaitsCommit)
   }
 
-  /** The series that the entry stands for, its own first. If it replaced none, it begins one. */
+  /**
+   * The markers that are sent with the write. An entry that has replaced no other is the first edit
+   * of a new series, and has only the marker of that series.
+   */
   get seriesToSend(): readonly RequestId[] {
     return this.series.length > 0 ? this.series : [seriesOf(this.request)]
   }
@@ -315,8 +322,9 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * Lists these writes as superseded. The list is bounded, and is cut at its end. So they are put
-   * near its front, just behind its first write.
+   * Lists these writes as superseded. The list has the latest writes first, and loses its end when
+   * it grows too long. So that these writes are not cut off, they go near the front. Only the
+   * list's first item keeps its place before them.
    */
   #addSuperseded(names: readonly SupersededWrite[]): void {
     const { context, writes } = this.seen
@@ -326,8 +334,9 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * What the write has seen, as a put carries it to the owners. A put has space for few request
-   * ids. Writes without a dot get at most half of that space, unless the other writes leave more.
+   * Returns `seen` with `follows` added to it, which is the form that a put carries to the owners.
+   * A put has space for `seenWritesMax` request ids, which the two lists must share. If both are
+   * long, each gets half of that space. If one needs less, the other may use the rest.
    */
   get seenToSend(): Seen {
     const { context, writes } = this.seen

@@ -53,8 +53,9 @@ import { ofDataTypes } from './own-changes.ts'
 import { withoutProvisional } from './provisional.ts'
 
 /**
- * The most rebases of one write. Two are usually enough, one with its restated fields and one
- * without. More are needed only if the owners' value keeps changing meanwhile.
+ * The most rebases of one write. Two are usually enough: the first keeps the fields that the write
+ * has only restated, and if that is rejected too, the second leaves them out. More are needed only
+ * if the owners' value keeps changing meanwhile.
  */
 const rebasesMax = 8
 
@@ -125,8 +126,14 @@ export class Rebasing {
   }
 
   /**
-   * Applies the write's own change to the owners' value. `'waits'` means that all that is left of
-   * the change removes lost edits of others, which have yet to come back.
+   * Applies the write's own change to the owners' value. Returns the rebased value, or one of
+   * these:
+   *
+   * - `'arrived'`: the owners' value has the whole change already.
+   * - `'waits'`: the owners lack only a part of the change that cannot be applied yet. That part
+   *   removes other people's edits which the owners have lost, so it must wait until those are
+   *   back.
+   * - `'rejected'`: no rebase can help.
    */
   #rebase(entry: OutboxEntry, record: WholeRecord): Rebased | 'arrived' | 'waits' | 'rejected' {
     const { change, value, request } = entry
@@ -147,11 +154,12 @@ export class Rebasing {
     const removals = buildsOnLost(entry, record) ? unseenRemovals(change, theirs) : new Map()
     const wasStored = entry.formerDot !== undefined
     const mustKeepOwnDots = wasStored || this.#containsUnsent(entry, rebase, theirs)
-    // A `put` gives new dots also to the elements that it has only restated. The first try keeps
-    // those dots, and the second leaves them out. The second try is unsafe in two cases:
-    // - The owners once had this write, so another device may have the new dots. That device's
-    //   value would remove an element's old dot, the rebased value would remove its new dot, and
-    //   the element would be gone.
+    // Inside a store, each element has a dot. A `put` replaces that dot by a new one, even if it
+    // has only restated the element. The first try of this loop keeps the new dots. The second try
+    // leaves them out, and is skipped in two cases:
+    // - The owners once had this write, so Ada's device may have received it. Her value then has
+    //   only an element's new dot, and the rebased value would have only the old one. A merge takes
+    //   each missing dot for a removal, so the element would be gone.
     // - The write contains an edit that the user may still retry (`#containsUnsent`).
     for (const keepsRestated of mustKeepOwnDots ? [true] : [true, false]) {
       const store = rebasedStore({ ...rebase, keepsRestated }, theirs)
@@ -224,8 +232,10 @@ export class Rebasing {
     const { change, formerDot, value, request } = entry
     if (change === undefined || value === undefined || removals.size === 0) return
     const rest = this.#steps.maker.withFreshRequestId(entry)
-    // A value notes which request has added what to its counters, so that a retry counts once.
-    // Those notes must keep the first request's id, although `rest` has a new one.
+    // So that a retried increment counts once, a value records which request has added how much to
+    // each counter. The latest of those records may lack its request id, which readers then take
+    // from the write that carries the value. `rest` has a new id, so `storeOfWrite` fills in the
+    // original id here.
     rest.value = encodeStore(storeOfWrite(value, request))
     rest.change = { ...change, leaves: removals }
     rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry.key])

@@ -74,6 +74,7 @@ export class Mismatches {
    */
   readFromQuorum(lastName: string): Promise<void> {
     const passed = [...this.#mismatches.keys()].filter(name => name <= lastName)
+    // `needsAllOwners` is false, because a quorum is enough to show a tombstone.
     return this.#readAll(passed, false)
   }
 
@@ -93,6 +94,8 @@ export class Mismatches {
     )
     for (const [, mismatch] of due)
       mismatch.readAtMs = nowMs + Math.min(nowMs - mismatch.sinceMs, waitMs.longest)
+    // These mismatches have lasted, so a write may be lost. Only all owners together can prove
+    // that, so `needsAllOwners` is true.
     await this.#readAll(
       due.map(([name]) => name),
       true
@@ -150,7 +153,8 @@ export class Mismatches {
       items().all.get(name) === item && item.learnedMs === learnedMs && isSourceUnchanged
     if (!needsAllOwners || found?.from !== 'owners' || !areAllOwners(found.replied)) return
     if (!isUnchanged || !this.#mismatches.has(name)) return
-    // The answer replaces the cached copy too. `false` says that the replica here may lack it.
+    // The answer replaces the cached copy too. `isInReplica` is false, because this peer's replica
+    // may not have the answer, and so cannot stand in for the cached copy.
     peer.view.keep(key, found.confirmed, false)
     items().replace(key, found.confirmed)
   }

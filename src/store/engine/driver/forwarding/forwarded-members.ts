@@ -3,8 +3,9 @@
  * connection. Its messages go in *envelopes* through the client's *gateway*, the one server that it
  * is connected to (`forwarding-network.ts`).
  *
- * The first message opens a session, and waits for the member's handshake (*hello*). A session that
- * stays unused is closed.
+ * The first message for a member starts a session: the client sends its handshake (*hello*), and
+ * queues its messages until the member's hello has come back. A session that stays unused is
+ * closed.
  *
  * If the gateway fails to reach a member, the client dials that member directly at the next
  * attempt. The member may well be running: the gateway may be the one that is cut off, or the
@@ -18,7 +19,7 @@ import { waits } from '../../../../dynamo/protocol/partition/routing.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
 import { encoded, noBytes, post, type ForwardingDependencies } from './role.ts'
 
-/** How often a hello is sent before the member counts as out of reach. */
+/** How many times a hello is sent before the member counts as out of reach. */
 const hellosMax = 2
 
 interface Session {
@@ -95,7 +96,10 @@ export class ForwardedMembers {
         this.#dependencies.handlers.partMoved(member)
   }
 
-  /** The dial of a member has ended, so the next attempt goes through the gateway again. */
+  /**
+   * Call when a direct dial of the member has succeeded or failed. The next time that the member
+   * has no connection, the gateway is tried again.
+   */
   dialled(member: PeerId): void {
     this.#toDial.delete(member)
   }

@@ -30,8 +30,9 @@ export class Gateway {
   }
 
   /**
-   * Passes a client's envelope on. The member checks the client's ticket and grants, as it does for
-   * a client of its own.
+   * Passes a client's envelope on. The gateway does not check the client's grants. The receiving
+   * member checks the ticket and the grants, as it does for a client that is connected to it
+   * directly.
    */
   fromClient(client: PeerId, envelope: Envelope): void {
     const { ringPeer, direct } = this.#dependencies
@@ -54,6 +55,8 @@ export class Gateway {
   fromMember(member: PeerId, lane: Lane, envelope: Envelope): void {
     const { peer: client, kind, session } = envelope
     const sessions = this.#sessions.get(client)
+    // The envelope is not of the client's current session with this member. A `closed` is still
+    // passed on to the client. For anything else, the member is told that this session is over.
     if (sessions?.get(member) !== session) {
       if (kind === 'closed') this.#tellClientClosed(client, member, session)
       else this.#tellMemberClosed(member, client, session)
