@@ -103,13 +103,14 @@ function handleUncaughtErrors(terminal: Terminal, isVerbose: boolean): void {
     report(error)
     process.exit(exitCode.internal)
   })
-  // Node.js prints its own warnings by a listener.
+  // Node.js prints its warnings from a default listener. Removing that listener hides them.
   if (!isVerbose) process.removeAllListeners('warning')
 }
 
 /**
- * Runs one command line; returns the exit code and never rejects. A `substitute` runs in place of
- * the command that the first word names. `npm run simulate` adds its stories in that way.
+ * Runs one command line, and returns the exit code. It never rejects. A `substitute` runs in place
+ * of the command that the first word names. `npm run simulate` uses that to run a `simulate`
+ * command that also has the scenarios of `test/stories/`.
  */
 export async function runProgram(
   words: readonly string[],

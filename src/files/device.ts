@@ -39,16 +39,15 @@ export interface Row {
   /** The path of the file that this one is a copy of. */
   readonly from?: string | undefined
   /**
-   * Is set if this copy's source was itself unsent. It lists the chain of unsent sources, with the
-   * direct source last. Say that Ada, offline, adds a photo and then moves it, which is a copy and
-   * a delete. The delete removes the photo's own row. If she then discards the move, that row is
-   * rebuilt from this list.
+   * The chain of this copy's sources that were still unsent when it was made, with the direct
+   * source last. It serves to undo a move. Say that Ada, offline, adds a photo and then moves it,
+   * which is a copy and a delete. The delete removes the photo's own row. If she then discards the
+   * move, that row is rebuilt from this list.
    */
   readonly unsentSources?: readonly string[] | undefined
   /**
-   * Is set if `from` is itself a copy that this device has made. It lists the sources of `from`,
-   * the latest first. They have the same bytes, so the remote can copy one of them if it has lost
-   * `from`.
+   * Other files with the same bytes, which the remote can copy if it has lost `from`. Say that this
+   * device has copied A to B, B to C, and now copies C. Then `from` is C, and this list is B, A.
    */
   readonly earlierSources?: readonly string[] | undefined
   /** True for a copy whose source another device has yet to upload. */
@@ -71,8 +70,9 @@ export const isUnsentCopyOf = (source: Pick<Row, 'path'>, row: Row): boolean =>
   !row.isSent && [...sourcesOf(row), ...(row.earlierSources ?? [])].includes(source.path)
 
 /**
- * A server that is restored from a backup loses the latest uploads, copies and deletes. A device
- * repeats those that it has sent within this time, so a backup that is restored should be no older.
+ * A server that is restored from a backup loses the uploads, copies and deletes made since that
+ * backup. A device then repeats those that it has sent within this time. If the backup is older
+ * than that, the earlier ones are not repeated.
  */
 export const recentMs: number = 30 * 86_400_000
 

@@ -25,10 +25,12 @@ export interface EntryRows {
   readonly dots: readonly string[]
   readonly error: StoreError | undefined
   /**
-   * The time at which an expiry will change the rows or the error, or else `Infinity`. That happens
-   * if the entry's concurrent values expire at different times, or if it has an error. If a
-   * readable entry's values all expire together, no such time is needed: each row carries the
-   * expiry, and queries skip the row from then on.
+   * The time at which the entry must be indexed again because a value expires, or else `Infinity`.
+   *
+   * Usually no such time is needed: each row carries the time at which the entry's last value
+   * expires, and queries skip the row from then on. There are two exceptions. If one concurrent
+   * value expires before another, the merged value changes at the first expiry. And an entry with
+   * an error has no row that could carry the expiry, at which the error may end.
    */
   readonly changesAt: number
 }
@@ -61,9 +63,6 @@ export function indexer<Value>(
         { cause }
       )
     }
-    // If one sibling expires before another, the merged value changes at the first expiry. An entry
-    // with an error needs that time even if all siblings expire together: the error may end then,
-    // and the entry has no row that could carry the expiry.
     const changesAt = firstExpiry < lastExpiry || error !== undefined ? firstExpiry : Infinity
     return { id, rows, dots: siblings.map(({ dot }) => dot), error, changesAt, item }
   }

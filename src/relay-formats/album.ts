@@ -16,14 +16,20 @@ export const filesVersion = 1
 export const hashedChunkBytes: number = 2 ** 20
 /** The size limit for the payload of one request of an upload. */
 export const partBytesMax: number = 2 ** 20
-/** The size limit for the payload of a statement. `neededFilesMax` names fit into it. */
+/**
+ * The size limit for the payload of a statement. It has room for the names of `neededFilesMax`
+ * files.
+ */
 export const statementBytesMax: number = 2 ** 20
 export const neededFilesMax = 16_384
 export const earlierAlbumsMax = 16
 
 /** In a *statement*, a member lists the files that her group needs. */
 export interface Statement {
-  /** The album's version that the member has seen. It is the condition of the compare-and-swap. */
+  /**
+   * The album's version that the member has seen. The relay takes the statement only if the album
+   * still has this version (compare-and-swap).
+   */
   readonly version: string
   /**
    * The time on the member's clock. The relay keeps it for other readers, and never relies on it.
@@ -45,7 +51,10 @@ export interface AlbumState {
   readonly version: string
   /** `digestOfNames` of the stored files that are not *marked* for deletion as no longer needed. */
   readonly digest: string
-  /** True if a file has been marked for `graceDays`, so that a statement would delete it. */
+  /**
+   * True if a file has been marked for `graceDays`. The next statement deletes that file, unless it
+   * lists the file as needed.
+   */
   readonly isDue: boolean
   readonly fileBytesMax: number
   readonly graceDays: number

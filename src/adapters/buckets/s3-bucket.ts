@@ -1,14 +1,16 @@
 /**
- * An S3 client for one bucket: it signs requests, retries them, and parses the XML answers.
- * `bucketUrl` may end in a folder, and all keys are relative to that folder.
+ * An S3 client for one bucket: it signs requests, retries them, and parses the XML answers. Servers
+ * use it for an app's uploaded files, for backups and for a relay's mailboxes. `bucketUrl` may end
+ * in a folder, and all keys are relative to that folder.
  *
  * An answer counts only if it has the form that S3's reference gives, because a proxy's maintenance
  * page and a login page have the status 200 too.
  *
- * Servers use it for an app's uploaded files, for backups and for a relay's mailboxes. A *key* is
- * the name of an object. The exception is `S3Keys`, which supplies the credentials: a `key` of the
- * type `S3Credentials` is an access key. `BucketCalls` does the retries and timeouts, and `extraMs`
- * gives a slow request more time.
+ * The word *key* has two meanings. Mostly it is the name of an object. But `S3Keys` supplies the
+ * credentials, and a `key` of the type `S3Credentials` is an access key.
+ *
+ * `BucketCalls` does the retries and timeouts. A request's `extraMs` lengthens its timeouts, for
+ * work during which S3 sends nothing.
  */
 import { hash } from 'node:crypto'
 import { AwsClient } from 'aws4fetch'
@@ -140,10 +142,13 @@ export class S3Bucket {
   }
 
   /**
-   * Finds an object's size by asking for its first byte. That costs as much as `HEAD` and a tenth
-   * of a listing, and unlike `HEAD` its answers have a recognisable format. If the answer has
-   * another format, a listing of the key decides, or throws S3's error. With `acceptsWholeObject`,
-   * a server that ignores the range and sends the whole object is believed too.
+   * Finds an object's size by asking for its first byte. S3 charges the same for that as for
+   * `HEAD`, and ten times as much for a listing. Unlike those to `HEAD`, the answers have a format
+   * that tells them from a proxy's page. If the answer has another format, a listing of the key
+   * decides, or throws S3's error.
+   *
+   * Some servers ignore the range, and send the whole object with the status 200. Such an answer is
+   * believed only with `acceptsWholeObject`, which `sizeOf` sets and `has` does not.
    */
   async #sizeOf(key: string, acceptsWholeObject: boolean): Promise<number | undefined> {
     const request = { headers: { range: 'bytes=0-0' } }

@@ -19,8 +19,8 @@ export interface BoundedRequest {
   /** Asks the server how much of the body has arrived, to detect a stall (`upload-watch.ts`). */
   readonly askProgress?: AskProgress
   /**
-   * True to send copies of the request if its answer is late (`hedge.ts`). Set it only for a
-   * request that is cheap, and safe to repeat.
+   * True to send the same request again, beside the first, if the answer is late. The first answer
+   * wins (`hedge.ts`). Set it only for a request that is cheap, and safe to repeat.
    */
   readonly isHedged?: boolean
   /** The longest pause in the body of the answer. */
@@ -67,8 +67,9 @@ export async function boundedFetch(
     cancelDeadline()
     cancelDeadline = clock.schedule(ms, abort)
   }
-  // Until the server reports an upload's progress, the whole upload gets the time of the slowest
-  // link. Each report (`moved`) then renews the deadline for the bytes that are left.
+  // `fetch` does not report an upload's progress. So the first deadline leaves time to send the
+  // whole body over the slowest link. Each time that the server reports how many bytes it has
+  // (`moved`), the deadline is set anew, to a minute plus the time for the bytes that are left.
   resetDeadline(silenceMsMax + bodyBytes / bytesPerMsMin)
   const moved = (bytes: number): void =>
     resetDeadline(2 * silenceMsMax + (bodyBytes - bytes) / bytesPerMsMin)

@@ -1,7 +1,8 @@
 /**
  * Deletes what is stored about the actions of a user whose account is being erased, and who is
  * already locked out. That is her *inboxes* (her devices' queues of actions), the *decisions* to
- * accept or refuse each action, the saved results of its steps, and the *answers* for her devices.
+ * accept or refuse each action, the *crash markers* that count a back end's crashes during a
+ * decision, the saved results of each action's steps, and the *answers* for her devices.
  *
  * Her *claims* stay. A claim is a unique name that an action has taken (`claims.ts`), so a seat
  * that she has booked stays booked.
@@ -55,7 +56,7 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
     for (const item of await itemsOf(dependencies, list, user))
       await peer.delete([list, item], null, forced)
   }
-  // The inboxes (her devices' queues of actions) go first, so that no further action begins.
+  // The inboxes go first, so that no further action begins.
   for (const scope of inboxScopes) await eraseItems(inboxList(scope))
   await awaitBegunActions(dependencies, user)
   for (const list of [begunList, stuckList]) await eraseItems(list)
@@ -75,6 +76,8 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
  */
 async function awaitBegunActions(dependencies: Dependencies, user: string): Promise<void> {
   const deadlineMs = realEnvironment.monotonicMs() + drainMs.timeout
+  // An item's name begins with its *sender*, the device that has sent the action. The sender ends
+  // at the last colon.
   const sendersIn = async (list: string): Promise<readonly string[]> =>
     (await itemsOf(dependencies, list, user)).map(item => item.slice(0, item.lastIndexOf(':')))
   while (realEnvironment.monotonicMs() < deadlineMs) {

@@ -1,7 +1,11 @@
 /**
- * Compares one page of a full scan with what a materialized view should contain. A page of input
- * entries (*sources*) yields rows with adjacent ids, in each output list (*target*) and in the
- * reverse index. So a few range reads find the differences, and only those are reconciled.
+ * Checks one page of a list that is being scanned, and repairs the materialized view where it is
+ * wrong. The view computes *rows* from input entries (*sources*), and stores them in output lists
+ * (*targets*). Both kinds of list are scanned.
+ *
+ * For a page of a target, each row is reconciled. A page of sources takes less work. It yields rows
+ * with adjacent ids, in each target and in the reverse index. So a few range reads find the
+ * differences, and only those are reconciled.
  *
  * A row's id is its source list's prefix, followed by the id of the source entry. There is one
  * target for each *scope*. The *reverse index* lists, for each row id, the scopes that have the
@@ -50,6 +54,7 @@ export class PageCheck {
       : this.#checkTarget(list, from))
     // Some read was *degraded*: it has not reached all owners, so it may have been stale. A retry
     // with the reason `unconfirmed` is queued, which scans the list again once all owners answer.
+    // That scan is a *scrub*, which expects no wrong rows, and is throttled.
     if (reads.degradedCount > degradedCount)
       retries.add(`scan ${list.key}`, 'unconfirmed', () => lists.scan(list, 'scrub'))
     return { next, hasRepaired: this.#hasRepaired }
@@ -63,6 +68,7 @@ export class PageCheck {
     const { reads, lists, gauges } = this.#dependencies
     if (lists.targets.get(target.scope) !== target) return undefined
     const { values, next } = await reads.page(target.list, { from })
+    // The `gauges` only count the rows that were seen, for the metrics.
     for (const id of values.keys()) gauges.rows.set(target.key + id, 1)
     await this.#reconcile([...values.keys()], target)
     return next
@@ -72,9 +78,9 @@ export class PageCheck {
   async #checkSources(source: Source, from: Range['from']): Promise<Range['to']> {
     const { lists, index } = this.#dependencies
     await lists.scopesKnown()
-    // `naming` is the entry that makes the source's scope part of the view, such as its team's
-    // entry in the list of all teams. A source list without it has left the view. It yields no
-    // rows, so its stored rows are all deleted.
+    // A view may read the scopes that another list names, such as one scope for each entry in the
+    // list of all teams. `source.naming` is that entry. If it is gone, as for a deleted team, no
+    // rows are computed, and the comparisons below delete all stored rows of this source list.
     const next = source.naming && (await this.#computeRows(source, from))
     const prefix = utf8(source.prefix)
     const range = {
@@ -101,6 +107,8 @@ export class PageCheck {
     const { values, next } = await this.#dependencies.reads.page(source.list, { from })
     let count = 0
     for (const [id, value] of values) {
+      // A page has its `Unreadable` values at the end, out of the order of ids. So such an id
+      // cannot be the next page's start.
       if (count >= rowsMax && !(value instanceof Unreadable)) return utf8(id)
       const rows = this.#reconciler.wantedRows(source, id, value)
       this.#wanted.set(source.prefix + id, rows)

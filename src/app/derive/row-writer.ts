@@ -113,8 +113,9 @@ export class RowWriter {
   }
 
   /**
-   * Another back end has already written the wanted value. The attempts at an earlier value are
-   * forgotten, so that a return to it does not count as flapping.
+   * Call when a row has the wanted value already, as when another back end has written it. If this
+   * writer's last attempts were at a different value, they are forgotten. Otherwise a later return
+   * to that value would count as flapping.
    */
   #forgetOtherValue({ target, id, wanted }: Row): void {
     const known = this.#recentAttempts.get(target.key + id)
@@ -127,8 +128,8 @@ export class RowWriter {
     const wanted = digestOf(value)
     const known = this.#recentAttempts.get(target.key + id)
     const attempts = known?.wanted === wanted ? known : { wanted, count: 0, notBeforeMs: 0, run }
-    // After a quiet time the count falls back to 1, which ends the backoff. It does not fall to 0,
-    // so that the next write is still read back (`#put`).
+    // After a quiet time the count falls back to 1, which ends the backoff. At 0 the next write
+    // would count as a first attempt, and `#put` would not check whether it reads back differently.
     if (nowMs > attempts.notBeforeMs + steadyMs) attempts.count = Math.min(attempts.count, 1)
     attempts.run = run
     this.#recentAttempts.set(target.key + id, attempts)

@@ -56,8 +56,9 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
     names: { readonly id: string; readonly group: string | undefined }
   ) => readonly DerivedRow<NoInfer<Value>>[]
   /**
-   * Your promise that `rows`, with all that it uses, gives the same rows as at the last start with
-   * this version. Such a start reads no unchanged source. Your app's commit hash is a safe choice.
+   * The version of `rows`. Change it whenever `rows`, or anything that it uses, may give other
+   * rows. A start with the same version as the last one trusts the stored rows, and reads only the
+   * sources that have changed. Your app's commit hash is a safe choice.
    * @default none, so each start checks all rows in the background
    */
   readonly version?: string | number | undefined
@@ -77,11 +78,11 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
   /** The collection of the sources. It must be a team collection or a public one. */
   readonly from: From
   /**
-   * Gives the rows of one source, and also gets its `{ id, team, members }`, where each member is a
-   * `{ user, role }`. For a private collection it returns `{ user, value }` for each user, who has
-   * the row while she is a member of the source's team. For a team or public collection it returns
-   * `[{ value }]` or `[]`. A row from a team has the id `TEAM:ID`, with the team escaped by
-   * `encodeURIComponent`.
+   * Gives the rows of one source. Its second argument is the source's `{ id, team, members }`,
+   * where each member is a `{ user, role }`. To fill a private collection, return `{ user, value }`
+   * for each user who is to get a row. She keeps that row only while she is a member of the
+   * source's team. To fill a team or public collection, return `[{ value }]` or `[]`. A row from a
+   * team has the id `TEAM:ID`, with the team escaped by `encodeURIComponent`.
    *
    * It must depend on its arguments alone. If it throws, the source has no rows, and `onError` is
    * told. If a row cannot be written, as when it does not fit its schema, the old row is deleted.
@@ -107,9 +108,10 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
    */
   readonly subgroups?: boolean | undefined
   /**
-   * Your promise that `rows`, with all that it uses, gives the same rows as at the last start with
-   * this version. Such a start reads no unchanged source. Your app's commit hash is a safe choice.
-   * If `rows` changes and the version does not, old rows can stay until the weekly check.
+   * The version of `rows`. Change it whenever `rows`, or anything that it uses, may give other
+   * rows. A start with the same version as the last one trusts the stored rows, and reads only the
+   * sources that have changed. Your app's commit hash is a safe choice. If you forget to change it,
+   * old rows can stay until the server next checks all rows, which it does once a week.
    *
    * During a deploy, two versions of `rows` overwrite each other's rows until the old back end
    * stops. If users must never see that, let the new version write to a new collection.

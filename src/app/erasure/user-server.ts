@@ -4,8 +4,9 @@
  * *sweep*, deletes late uploads. Each request is an *order* in a durable queue, so any back end
  * resumes it after a crash (`order-worker.ts`).
  *
- * The *lockout* is a stored key that marks a user as erased. With `entries`, an erasure also
- * deletes her own entries in teams and public collections.
+ * The *lockout* is a stored key that marks a user as erased, and keeps her from logging in.
+ * `entries` is an option of `erase`. If it is true, the entries that she has written in teams and
+ * in public collections are deleted too.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -98,10 +99,11 @@ export function serveUsersOn(
       )
     if (!(await isErased(user, read))) return
     for (const [id, { type }] of orders) if (type === 'sweep') await worker.remove(id)
-    // A user may create teams whose ids have her *generation*, an epoch number (`../model/ids.ts`).
-    // The erasure has deleted that number. If it began again at its first value, the ids of her
-    // earlier teams would be hers again, and she would regain those teams. So it is set from the
-    // clock.
+    // The id of a team that Ada creates begins with her hash and her *generation*, an epoch number.
+    // Her ticket grants her all teams with that prefix, so that she can create one offline
+    // (`../model/ids.ts`). The erasure has deleted her generation. If it began again at its first
+    // value, her new ticket would cover the teams that she created before the erasure. So the new
+    // generation is taken from the clock.
     await memberships?.endGeneration(user, Math.floor(realEnvironment.wallMs() / 1000))
     await peer.delete(erasedKey(user), null, { ...write, force: true })
   }
@@ -136,8 +138,9 @@ export function serveUsersOn(
       if (isDry) return data.survey()
       await data.mustBeReachable()
       // Each of her teams must first agree that it can do without her. Otherwise a team's two
-      // admins could be erased at once, each seeing that the other remains. That check is skipped
-      // when an erasure that has begun is repeated.
+      // admins could be erased at once, each seeing that the other remains. The teams are not asked
+      // with `force`, or if she is locked out already, because this call then repeats an erasure
+      // that has begun.
       if (memberships !== undefined && !isForced && !(await isErased(user)))
         await prepareToLeave(memberships, user)
       return (await worker.run({ type: 'erase', user, entries })) as Erasure

@@ -60,8 +60,10 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   const basics = { ...given, environment, signal: lifetime.signal }
   const start = jobStartOf(dependencies, new ReusedIdDetector(dependencies))
   jobHooksOf(peer).startJob = start
-  // A hook may write to a collection, from which a list is derived, whose own hook writes again. To
-  // end such a loop, the writes of the *traced* collections record how many hooks have led to them.
+  // Hooks can loop through a derived list: a hook writes a source, that changes a derived row, and
+  // the row's hook writes the source again. To end such a loop, some writes record how many hooks
+  // have led to them. `traced` names the collections that need this: each derived list with a hook,
+  // and all that it is derived from.
   const traced = tracedNames(declared.derived, hooks.keys())
   const isCapturing = hooks.size > 0 || keepsHistory(model)
   const hooked = new Set([...hooks.keys(), ...traced])
@@ -79,8 +81,11 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
     model ? deriveDeclared({ ...basics, model, traced, onError }, into, list) : []
   )
   // When an entry is erased, the rows that were derived from it may have histories that still show
-  // its data. This function lets the erasure find those rows. A hook that is under way at `stop`
-  // may still erase an entry, so the search is aborted only by the peer's end.
+  // its data. The erasure calls this function to find those rows.
+  //
+  // The search has a signal of its own, which aborts only when the peer stops. It cannot use
+  // `lifetime`, because `stop` aborts that at once and then lets running hooks finish, and such a
+  // hook may still erase an entry.
   deriveHooksOf(peer).rowsWithHistory =
     model &&
     (source => {

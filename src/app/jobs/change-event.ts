@@ -15,7 +15,10 @@ export interface EventHeader extends ChangeOrigin {
   readonly list: string
   readonly id: string
   readonly changeId: string
-  /** Names the device and the server of the write, by the ends of their ids. */
+  /**
+   * Names the device that has made the write and the server that has taken it, each by the last
+   * characters of its id. The history joins changes only if they have the same source.
+   */
   readonly source: string
   /** How many hooks in a row have led to this write. It bounds loops of hooks. */
   readonly depth: number | undefined
@@ -27,9 +30,12 @@ export interface EventHeader extends ChangeOrigin {
   /** True if the collection has a *hook*, an app's function that runs after each write. */
   readonly hasHook: boolean
   /**
-   * A back end whose model lacks a field of the change normally waits for a deploy with a newer
-   * model. This flag says that it must not wait: the write came from a page or from the capturing
-   * server itself, so the field is one that the app has dropped, and no deploy will bring it.
+   * True if the change has a field that the app has dropped from its model. A back end that meets
+   * an unknown field normally takes its own model for outdated, and waits for a deploy. With this
+   * flag it does not wait, because no deploy will bring the field.
+   *
+   * The server that captures the write sets the flag, if its own model lacks the field and the
+   * write is a page's or its own. Neither of those needs a newer model than that server's.
    */
   readonly isUndeclared?: true | undefined
   /**

@@ -46,15 +46,17 @@ export interface JobDefinition<Input = never, Rules = unknown> {
   /**
    * A cron expression, as the library Croner reads it, such as `'0 7 * * MON-FRI'`. Each run
    * happens once, however many machines the app has. Runs do not overlap, so they are missed while
-   * an earlier run is under way or keeps failing. A schedule that is new, changed or put back
-   * begins with its next time.
+   * an earlier run is under way or keeps failing. If you add or change a schedule, or bring back
+   * one that you had removed, it first runs at its next time, and does not catch up on earlier
+   * times.
    * @default it runs only when it is started
    */
   readonly schedule?: string | undefined
   /**
-   * The time zone of the schedule, such as `'Europe/Berlin'`. When the clocks change,
-   * `0 2,14 * * *` still runs once at each of its times. A schedule with `*` or a step in its hours
-   * or minutes keeps its interval instead.
+   * The time zone of the schedule, such as `'Europe/Berlin'`. When daylight saving time begins or
+   * ends, a schedule with fixed times, such as `0 2,14 * * *`, still runs once for each of them. A
+   * schedule with `*` or a step in its hours or minutes keeps the same interval between its runs,
+   * so `0 * * * *` runs every 60 minutes.
    * @default 'UTC'
    */
   readonly timeZone?: string | undefined
@@ -67,7 +69,7 @@ export interface ChangedEntry<Value = unknown, Rules = unknown, Team = string | 
   readonly id: string
   /** The id of its team. A private or public collection has none. */
   readonly team: Team
-  /** The name of its list, which has all its scopes. */
+  /** The full name of the entry's list, including the names of the scopes that the list is in. */
   readonly list: string
   /** The whole entry as the server had it, or `undefined` if it is new. */
   readonly before: Value | undefined

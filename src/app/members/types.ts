@@ -83,14 +83,16 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
   /** True while only this device knows the team. Its lists have nothing but what was put here. */
   readonly isNew: boolean
   /**
-   * True if the user has more teams than a ticket holds, as after the app has added collections. The
-   * latest teams are then closed, until the user leaves others.
+   * True if the user has no access to this team, because they are in more teams than a ticket
+   * holds. That can happen after the app has added collections. It affects the teams that they have
+   * joined last, until they leave others.
    */
   readonly isBeyondLimit: boolean
   /**
    * Says whether the user may read a collection of the team, add an entry, or edit or delete the
-   * entry with this id. Without an id, `'edit'` and `'delete'` ask about the entries of others. For
-   * the limits of a model, give the entry and a field, as to `can` of its collections.
+   * entry with this id. Without an id, `'edit'` and `'delete'` ask about the entries of others. If
+   * a model limits a role to some entries or fields, pass the entry itself and a field, as you do
+   * to `can` of the model's collections.
    *
    * @example const mayEdit = team.can('edit', 'expenses', ownId('ada'))
    */
@@ -149,8 +151,8 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
    */
   remove(this: void, user: string): Promise<void>
   /**
-   * Leaves the team, after this device's earlier work has arrived. Fails with `ERR_CONFLICT` for the
-   * last admin.
+   * Leaves the team, once the server has this device's earlier actions and unsent writes. Fails
+   * with `ERR_CONFLICT` for the last admin.
    *
    * @example await team.leave()
    */

@@ -1,7 +1,7 @@
 /**
  * The quota validator, which `../validation/enforce.ts` runs on a server. It rejects a client's
- * write that would exceed the quota, and counts all others. An *account* is the team or user that
- * is charged (`accounts.ts`).
+ * write that would exceed the quota. It adds the size of each write that it accepts to an
+ * *account*, which is the team or user that is charged (`accounts.ts`).
  *
  * Two further rules are tracked for each account, day by day:
  *
@@ -76,8 +76,6 @@ export function quotaValidator(counts: Counts): Validator {
     const bytesMax = counts.bytesMaxOf(name)
     if (bytesMax === undefined) return undefined
     const usage = dailyUsageOf(name)
-    // A deleted key takes space for a day without being counted, so a user who has deleted too much
-    // today gets no new keys.
     const isNewKey = write.before.siblings.length === 0
     if (isNewKey && usage.tombstoneBytes > tombstoneBytesMaxOf(bytesMax)) return tooManyDeleted
     const isOverQuota = (counts.ledger.get(name)?.bytes ?? 0) + growth > bytesMax
@@ -90,6 +88,8 @@ export function quotaValidator(counts: Counts): Validator {
       usage.overdraftBytes += growth
     } else if (growth < 0) usage.overdraftBytes = Math.max(usage.overdraftBytes + growth, 0)
     const isDelete = write.written.value === undefined
+    // A delete leaves a new tombstone if it removes a value, or if the key had no record at all.
+    // Deleting a key that is deleted already does not.
     const addsTombstone = isDelete && (isNewKey || growth < 0)
     if (addsTombstone) usage.tombstoneBytes += keyCost(write.key)
     return undefined

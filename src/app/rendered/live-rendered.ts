@@ -1,7 +1,8 @@
 /**
- * Server-rendered rows as a live value, for any framework. It shows one of three sources: first the
- * *early rows*, which are the rendered rows with the page's edits (`early-rows.ts`), then the
- * peer's rows after `follow(peer)`, and no rows after `follow(undefined)`.
+ * Server-rendered rows as a live value, for any framework. It shows one of three sources. First
+ * come the *early rows*, which are the rendered rows with the edits that the user makes before the
+ * page has a peer (`early-rows.ts`). After `follow(peer)` it shows the peer's rows, and after
+ * `follow(undefined)` no rows.
  */
 import type { LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import {
@@ -46,9 +47,12 @@ export function liveRendered<Value, Part extends string | Range = Range>(
   const rendered = renderedForQuery(initial, undefined, query)
   const early = rendered && earlyRows(rendered)
   const noRows = cell<LiveRows<Value>>(typeof query === 'string' ? unknownEntry : unknownEntries)
-  // `source` is a live value of live values: it holds whichever of the three sources is shown.
+  // `source` is a live value of live values: it holds whichever of the three sources is shown. It
+  // begins with the early rows, unless a peer's rows have replaced them before (`isReplaced`).
+  // Showing them again would then go back in time.
   const source = cell<Live<LiveRows<Value>>>(early?.isReplaced === false ? early.shown : noRows)
   let dependencies: EditDependencies<Value> = { peer: undefined, collectionOf, rendered }
+  // The state that is on the screen. `read` goes on returning it while a new peer has not read yet.
   let lastShown = source.snapshot().snapshot()
 
   const read = (): LiveRows<Value> => {

@@ -69,7 +69,8 @@ export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Li
 
   async function renew(wanted: Rights): Promise<void> {
     isRenewing = true
-    // The peer tries again by itself if this fails.
+    // If the renewal fails, the peer tries again by itself. The new rights are shown from now on in
+    // either case.
     await peer.renewTicket().catch(() => undefined)
     granted = wanted
     isRenewing = false

@@ -71,9 +71,10 @@ export class ImportFile {
     try {
       for await (const [place, read] of this.#lazyRecords()) {
         if (problems.isFull) return
-        // A number such as 1.234, or a date such as 01/02/2027, can be read in two ways. The first
-        // read of one asks for a *survey* of the whole file, which may settle that. So a record is
-        // bad only if it fails a second time.
+        // A number such as 1.234, or a date such as 01/02/2027, can be read in two ways. Reading
+        // the first such value fails, and asks for a *survey* of the whole file, in which other
+        // values of the column may show which way is right. So a record that has failed is read
+        // once more, and only a second failure is reported.
         let record = tryRead(read)
         if (values.spellings.survey === 'wanted') await this.#survey()
         record ??= problems.attempt(place, read)

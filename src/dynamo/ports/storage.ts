@@ -52,16 +52,16 @@ export interface StorageStatus {
    * granted, in a browser).
    */
   readonly persistent: boolean
-  /** Accounted bytes of keys and values. */
+  /** The bytes of keys and values that count toward `bytesMax`. */
   readonly bytes: number
-  /** Limit on accounted bytes; `undefined` for no limit. */
+  /** The limit on `bytes`, or `undefined` for no limit. */
   readonly bytesMax: number | undefined
   /** True when the disk has little more free space than the storage's reserve. */
   readonly isDiskLow?: boolean | undefined
   /**
-   * Number of repairs and of unreadable log sections that were skipped. Above 0, acknowledged rows
-   * may be missing: treat the storage as having lost data, not as new. It is reported again after a
-   * crash, until the first write after opening is durable.
+   * The number of repairs, and of unreadable log sections that were skipped. Above 0, acknowledged
+   * rows may be missing: treat the storage as having lost data, not as new. If the process crashes
+   * before its first write after opening is durable, the next opening reports the loss again.
    */
   readonly recovered: number
   /**
@@ -123,9 +123,9 @@ export interface Storage {
    */
   withoutLimit?(work: () => Promise<void>): Promise<void>
   /**
-   * True unless these are the very files that were closed last, as opposed to a copy of them. A
-   * copy may be older than what other peers know of this one. It is asked after `open`. Omit it
-   * where that cannot be told.
+   * True if the storage's files may be a copy, such as a restored backup. Return false only if they
+   * are the very files that were closed last. A copy may lack writes that other peers know this
+   * peer to have had. It is called after `open`. Omit it if the storage cannot tell.
    */
   mayBeCopy?(): boolean
   /**

@@ -96,7 +96,8 @@ export class AlbumRemote implements Remote {
       } catch (error) {
         await delivering
         if (ended.aborted) throw error
-        // A former relay may be gone for good, which says nothing about the file.
+        // Only failures of the current albums are reported. An earlier link's album may be at a
+        // relay that is gone for good, so its failure says nothing about the file.
         if (albums.includes(album)) failures.push(error)
       }
     }
@@ -105,9 +106,10 @@ export class AlbumRemote implements Remote {
 }
 
 /**
- * Picks the error to report when all relays have failed, and prefers one that may be temporary. Say
- * that one relay refuses a file, and the other is unreachable. The caller gets the network error
- * and tries again, because the second relay may still take the file.
+ * Picks the error to report when all relays have failed: a network error first, then
+ * `ERR_NOT_FOUND`, and then any other. Say that one relay refuses a file, and the other is
+ * unreachable. The caller gets the network error and tries again, because the second relay may
+ * still take the file.
  */
 function leastFinalError(failures: readonly unknown[]): unknown {
   const withCode = (code: StoreError['code']): unknown =>

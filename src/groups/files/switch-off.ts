@@ -18,7 +18,10 @@ import type { MissingPart } from './types.ts'
 export const isSameRelay = (one: string, other: string): boolean =>
   one.replace(/\/+$/, '') === other.replace(/\/+$/, '')
 
-/** In these states, a mailbox has no entry that this device lacks. */
+/**
+ * In these states, a mailbox has no entry that this device lacks. A `full` mailbox has reached a
+ * quota, which only keeps it from taking more. An `erased` one was emptied by a member.
+ */
 const fetchedStates: ReadonlySet<MailboxState> = new Set(['synced', 'full', 'erased'])
 
 /**
@@ -71,11 +74,14 @@ export async function missingFiles(
       askAlbums(oldAlbums, signal),
       askAlbums(otherAlbums, signal)
     ])
-    // `keptFiles` works out which files the group needs. It takes those that the entries refer to.
-    // It also takes any other file of the given albums, unless this device has evidence that the
-    // file's reference is gone. So an earlier link's album is left out once its needed files were
-    // copied. That album still lists the photos that were deleted since, and those would be
-    // reported as missing at the new relay.
+    // `keptFiles` works out which files the group needs. It searches the entries for references to
+    // files, and `'always search'` forbids it to skip that search. To be safe, it also counts each
+    // other file in the albums that it is given, unless this device has evidence that the file's
+    // reference is gone.
+    //
+    // That is why it is not given the `replacedAlbums`. Say that Ada's group got a new link, its
+    // photos were copied to the new album, and Ben then deleted one. The earlier link's album still
+    // lists that photo, so it would count as needed, and be reported as missing at the new relay.
     const liveAlbums = [...atOld.seen, ...atOthers.seen].filter(
       ({ album }) => !replacedAlbums.has(album)
     )

@@ -21,6 +21,7 @@ export type LevelEntry = [key: Uint8Array, value: Uint8Array]
 
 /** Level allows the empty key and a list does not, so every item begins with `/`. */
 const FIRST = Uint8Array.of(0x2f)
+/** The byte after `/`, which sorts after every item. */
 const END = Uint8Array.of(0x30)
 /** Pages start small and double, because many callers seek and then read only an entry or two. */
 const pageItems = { min: 16, max: 256 }
@@ -74,7 +75,8 @@ export class LevelCursor {
   }
 
   async #readPage(start: Uint8Array): Promise<void> {
-    // No item is as long as the limit, so cutting a longer bound selects the same items.
+    // A bound from Level may have any length. Every item is shorter than `keyBytesMax`, so a bound
+    // that is cut to that length selects the same items.
     const from = (this.#reverse ? this.#from : start).subarray(0, keyBytesMax)
     const to = (this.#reverse ? start : this.#to).subarray(0, keyBytesMax)
     const page =

@@ -10,9 +10,20 @@
  * So it needs no lock: a crash, a second compactor or a late save leaves duplicates at worst.
  *
  * The snapshot is made of the stored records, and never of the application's `Doc`, which may have
- * edits that the owners have refused. `Reader` has those records. A record *counts* if it belongs
- * to the present document, and not to a deleted one of the same key (`editions.ts`). A snapshot's
- * *generation* is one more than the highest in the log.
+ * edits that the owners have refused. `Reader` has those records. A record is stored as one *item*
+ * of the list, or as several if it is large. Its `entries` are those items as they were read, with
+ * their contexts.
+ *
+ * A document can be deleted and begun anew under the same key. Each beginning gets an *edition*, a
+ * random number that is in the names of its records. A record *counts* only if the value of the
+ * document's key lists its edition (`editions.ts`).
+ *
+ * An item's name begins with a *generation*. A snapshot's is one more than the highest in the log,
+ * so it sorts after the records that it replaces. A reader who pages through the log while those
+ * are deleted therefore still meets the snapshot.
+ *
+ * The *sync* is the connection of one `Doc` to the store. `signal` aborts when the sync ends,
+ * because the app has stopped it or the peer.
  */
 import { compareBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -78,8 +89,8 @@ export class Compactor {
   }
 
   /**
-   * Called when this device has written to the log, or was told that the log has as many items as
-   * its grant allows.
+   * Call when this device has written to the log. `isLogFull` is true if the write was refused,
+   * because the log has as many items as the device's grant allows.
    */
   wrote(isLogFull: boolean): void {
     this.#isWriter = true
@@ -181,9 +192,9 @@ export class Compactor {
         ? stateAfter([...keyValues, ...updates], doc)
         : merged(updates)
     const replaced = await this.#store(items.itemsOf(snapshot, generationOf(records) + 1), chosen)
-    // Readers use the snapshot only if the document's key lists the snapshot's *edition*, the
-    // number that tells this document from a deleted one. The write of the key that lists it may
-    // still be only on this device, so nothing is deleted until that write is sent.
+    // The snapshot counts only if the document's key lists its edition. The write that adds the
+    // edition to the key may still be in this device's outbox. Other readers would then ignore the
+    // snapshot, so no record is deleted until that write is sent.
     if (replaced === undefined || !(await this.#waitUntilSent(key)) || !this.#mayCompact())
       return false
     this.#deletedVersions = new Set([...chosen, ...leftovers].map(({ version }) => version))

@@ -87,9 +87,9 @@ export function merged(updates: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * The same update, in which letters that were typed in a row are one insertion. A merge keeps them
- * apart, at about 17 bytes each. A `Doc` joins them in this way too, but is no help here: each
- * update that it encodes also lists all that it has ever deleted.
+ * Returns the same update, but with letters that were typed in a row joined into one insertion. A
+ * merge keeps them apart, at about 17 bytes each. A `Doc` would join them too. But an update that a
+ * `Doc` encodes lists every deletion in the document's history, so the joining is done by hand.
  */
 export function joined(update: Uint8Array): Uint8Array {
   const runs: ReturnType<typeof decodeUpdate>['structs'] = []
@@ -128,8 +128,9 @@ function isContinuation(left: Item, right: Item): boolean {
 }
 
 /**
- * Applies the updates to a fresh document, and returns its state as one update. The content of
- * deleted text is dropped if the document `like` drops it too (Yjs's option `gc`). An update whose
+ * Applies the updates to a fresh document, and returns its state as one update. The fresh document
+ * takes its settings for garbage collection from `like`, the app's document. So it drops the
+ * content of deleted text only if the app's document does (Yjs's option `gc`). An update whose
  * predecessors are missing is kept.
  */
 export function stateAfter(updates: readonly Uint8Array[], like: Doc): Uint8Array {

@@ -3,12 +3,19 @@
  * does not name. Its caller runs one change at a time.
  *
  * An *album* is the set of a group's encrypted files, and its *record* lists them (`record.ts`). A
- * *statement* is a member's list of the files that the group needs. A commit has three steps:
+ * *statement* is a member's list of the files that the group needs. An album's *payer* is the IP
+ * address whose quota it counts for.
+ *
+ * A new relay process may take over the bucket while the old one still runs. The *fence* guards
+ * against that. It issues *stamps*, which are unique, rising ids, and its `confirm` rejects in a
+ * process that has been superseded.
+ *
+ * A commit has three steps:
  *
  * 1. If the album grows, the *ledger*, which keeps the quotas of all albums, reserves the bytes.
- * 2. The record is written as a new immutable object, the *head*, whose *stamp* is higher than all
- *    before it. A head holds only the changes since a snapshot, the *base* (`record-format.ts`).
- *    The *fence* then confirms that no other relay process has superseded this one.
+ * 2. The record is written as a new immutable object, the *head*, and the fence confirms it. The
+ *    head with the highest stamp counts. A head holds only the changes since a snapshot, the
+ *    *base* (`record-format.ts`).
  * 3. The objects that only the previous record named are deleted.
  *
  * A crash between the steps leaves garbage for `sweep`. Each file, upload, base and statement has a
@@ -131,10 +138,14 @@ export class StoredAlbum {
     const lostFiles = loaded.record.files.size - files.size
     const hasWork = garbage.length > 0 || lostFiles > 0 || this.#staleHeads.length > 0
     if (this.#head !== undefined && hasWork) {
-      // The record is committed again before anything is deleted, because another head may still
-      // name what looks like garbage here. A head whose write has failed may have been stored after
-      // all, and would count after a restart. The new head has a higher stamp, and so overrules it.
-      // Or a newer relay process may have taken over and stored files, and then the commit rejects.
+      // What looks like garbage here may be named by a head that this process does not know. So the
+      // record is committed again before anything is deleted. That covers two cases:
+      //
+      // A write of a head has failed here, but the bucket has stored it after all, so it would
+      // count after a restart. The new head has a higher stamp, and overrules it.
+      //
+      // A newer relay process has taken over, and has stored files. The fence then makes the commit
+      // reject, and those files are not deleted.
       await this.commit({ ...loaded.record, files })
       await bucket.delete(garbage)
       count('lost', lostFiles)
@@ -180,6 +191,8 @@ export class StoredAlbum {
     const head = { id: this.#id, stamp: fence.nextStamp(), payer, bytes }
     const earlier = this.#allHeads()
     // The new head counts as stale until it is confirmed, so that it is deleted if the write fails.
+    // `changesMax` only serves as a bound here, so that repeated failures do not grow the list for
+    // ever.
     this.#staleHeads = [...this.#staleHeads, head].slice(-changesMax)
     await bucket.replace(headPath(head), encodeHead(record, base))
     await fence.confirm()

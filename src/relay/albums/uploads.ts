@@ -6,6 +6,10 @@
  * *marked* file is one that no member needs any more, and that waits for its deletion. A *listed*
  * file is one that members can download, marked or not. A file's name has its hash and size. A
  * *stamp* is the unique id under which an upload's bytes are stored.
+ *
+ * The *ledger* keeps the quotas of the whole relay and of each IP address, and `writer` stands for
+ * the uploader's address. The ledger has a small reserve beyond the quotas, which uploads may not
+ * use (`usesReserve`).
  */
 import { bytesOfName, type UploadState } from '../../relay-formats/album.ts'
 import type { AlbumHost } from './host.ts'
@@ -58,6 +62,8 @@ export class Uploads {
       const upload = await this.#uploadOf(name, entry)
       return upload.isComplete ? this.#finish(name, entry, upload) : progressOf(upload)
     }
+    // This is a dry run. A placeholder entry gives the size that the album would have with the
+    // upload, and nothing is stored.
     const bytes = storedBytesOf(this.#withUpload(record, name, { stamp: '', touchedMs: 0 }))
     const offer = await this.#host.ledger.offer({ id: this.#id, bytes, writer, usesReserve: false })
     if ('reason' in offer) throw quotaRefusal(offer)
@@ -108,6 +114,8 @@ export class Uploads {
     if (!(await hasMailbox(this.#id))) throw albumRefusal('no-mailbox')
     const entry = { stamp: fence.nextStamp(), touchedMs: clock.wallMs() }
     const record = this.#withUpload(await this.#record(), name, entry)
+    // `orphanedMs` says since when the album's mailbox has been missing. The mailbox has just been
+    // found, so that time is cleared.
     await this.#stored.commit({ ...record, orphanedMs: undefined }, { writer, usesReserve: false })
     this.#open.set(entry.stamp, new Upload(this.#id, name, entry.stamp, this.#host))
     return entry

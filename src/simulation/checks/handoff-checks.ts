@@ -13,10 +13,11 @@
  * - A run may damage the disk of one peer, which may then have lost what it acknowledged.
  * - A leaving peer does not wait for closed tabs: a durable owner with all the data hands off to
  *   them later.
- * - A fallback drops its copy with its last hint. It has never owned that copy, and the write's
- *   coordinator is responsible for the other owners.
- * - The coordinator is also responsible for writes that a leaving peer accepted after its handoff.
- *   So drops after it has left are not checked here; lost writes are caught at the end of the run.
+ * - A fallback drops its copy in the batch that deletes its last hint for the key. It owed the copy
+ *   only to the owners that its hints named. The write's coordinator sees to the other owners.
+ * - A leaving peer may accept a write after it has handed off its data. That write's coordinator
+ *   must get it to the owners, so a peer that has left may drop copies unchecked. If a write is
+ *   lost that way, the checks at the end of the run find it.
  * - Reaped copies, and copies discarded after a long absence, are checked in `delete-checks.ts`.
  * - A peer that crashes before reporting a drop is not checked, because the reason for the drop is
  *   unknown.

@@ -53,7 +53,8 @@ function isWrongTally(storage: SimulatedStorage, tally: SavedTally): boolean {
 }
 
 function wrongPartitions(storage: SimulatedStorage, partitions: number): readonly number[] {
-  // Without this row, the storage does not claim to have the hashes of all partitions.
+  // The row `summedKey` says that the storage has the hashes of all partitions. Without it, there
+  // is nothing to check.
   if (storage.get(summedKey) === undefined) return []
   const trie = new MerkleTrie(partitions)
   const positionOf = (key: Uint8Array): Uint8Array => key.subarray(1, 1 + positionBytes)

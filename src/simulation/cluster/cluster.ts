@@ -136,14 +136,14 @@ export class Cluster {
   readonly unheard: Set<PeerId> = new Set()
   /** Departed peers that did not announce it. */
   readonly vanished: Set<PeerId> = new Set()
-  /** Set it to lose messages of certain kinds. */
+  /** The network loses each message for which this function returns true. */
   withholds: (effect: Extract<Effect, { kind: 'send' }>, from: PeerId) => boolean = () => false
   /**
-   * Lets peers serve the writes of `put` from memory (read-your-writes). Off by default, because it
-   * would hide lost writes from the checks.
+   * True lets a peer add its own writes to what it reads, from its memory (read-your-writes). It is
+   * off by default, because a check would then see a write that the replicas have lost.
    */
   showsOwnPuts = false
-  /** The requests whose writes their peer must not show from memory. See `showsOwnPuts`. */
+  /** The ids of the puts that were begun while `showsOwnPuts` was off. A peer asks by `hides`. */
   readonly #hidden = new Set<RequestId>()
   readonly #options: ClusterOptions
   readonly #members = new Map<PeerId, SimulatedPeer>()
@@ -170,7 +170,10 @@ export class Cluster {
     for (let index = 0; index < peers; index++) this.add()
   }
 
-  /** Waits until the initial peers are up. Devices among them may still be settling. */
+  /**
+   * Waits until the initial peers are up. Unlike `settle`, it does not wait for devices that are
+   * *settling*, which have weight 0 until they have been in contact for a while.
+   */
   async comeUp(): Promise<void> {
     assert(await this.runUntil(() => this.#isAtRest()), 'a simulated cluster did not come up')
   }

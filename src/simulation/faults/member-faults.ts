@@ -27,8 +27,8 @@ import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
  */
 const desertedAtLeastMs = 5000
 /**
- * Is added to the time after which an absent member may be evicted, because the others take a while
- * to look for such members.
+ * How much longer than `evictAfterMs` an absence lasts at least. The other members take a while to
+ * notice that they may evict the absent one.
  */
 const evictionMarginMs = 60_000
 /** Peers vanish only if they would be evicted within the time that a run has to settle. */
@@ -121,9 +121,10 @@ function drawLeaver({ cluster, random, profile }: FaultScene): SimulatedPeer | u
     .filter(isActiveOwner)
   const peer = up[random.below(Math.max(up.length, 1))]
   if (peer === undefined || up.length <= profile.membersMin || peer.isPaused) return undefined
-  // A peer that sees no staying member takes itself for the last one, and leaves with its data,
-  // even if its view is stale. That loss is allowed, so such a peer is chosen only if it really is
-  // the last one.
+  // A peer whose view has no staying member takes itself for the last one, and leaves without
+  // handing off its data. If that view is stale, the data is lost to the others. The protocol does
+  // not promise to prevent that, so this fault must not cause it. The peer is chosen only if it
+  // knows a successor, or really is the last one.
   return up.length === 1 || hasStayingSuccessor(peer, up) ? peer : undefined
 }
 

@@ -2,8 +2,8 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 
 /**
- * A Svelte store, a source for `from` of Solid 1, and the two arguments of React's
- * `useSyncExternalStore`.
+ * A value that changes over time. You can use it as a Svelte store, pass it to `from` of Solid 1,
+ * or pass its two functions to React's `useSyncExternalStore`.
  */
 export interface Live<Value> {
   /**
@@ -30,10 +30,11 @@ export function mustBeListener(listener: unknown): void {
  * Makes a lazy observable. `follow` runs from the first subscriber on, and its signal aborts when
  * the last one has gone. Setting the same value again notifies nobody.
  *
- * With `read`, a snapshot is computed on demand, and can differ from what the listeners have heard.
- * Say that they have heard `'on the server'`. React then renders during a write, and its snapshot
- * says `'saving'`. When the write ends, `set('on the server')` repeats the last value. It must
- * notify all the same (`hasSnapshotDiffered`), or the screen would say `'saving'` for good.
+ * If `read` is given, `snapshot` calls it, and so can return a value that the listeners have never
+ * heard. Say that the value is a write's status, and the listeners have last heard `'saved'`. React
+ * renders during the next write, and its snapshot says `'saving'`. When that write ends,
+ * `set('saved')` repeats the last value. It must notify all the same (`hasSnapshotDiffered`), or
+ * the screen would say `'saving'` for good.
  */
 export function live<Value>(
   first: Value,

@@ -11,7 +11,10 @@ import { filesystemStorage } from '../filesystem-storage.ts'
 import { LevelRepair, type SavedRows } from './level-repair.ts'
 import { claimForRepair, markHasRows } from '../storage-folder.ts'
 
-/** A prepared repair. The folder is locked and unchanged. */
+/**
+ * A prepared repair. The storage's folder stays locked until `end`, and its rows are unchanged
+ * until `apply`.
+ */
 export interface FolderRepair {
   /**
    * What is wrong with the files, in plain words. Empty if a start would find no problem; rows may

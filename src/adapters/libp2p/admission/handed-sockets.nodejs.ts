@@ -94,6 +94,8 @@ export class HandedSockets {
     socket.on('data', count).on('data', hold)
     pending.startTimeouts()
     pending.sent(firstBytes.length)
+    // The client is looked up as if a proxy on this machine had sent the request. The made-up
+    // `remoteAddress` only identifies the connection.
     pending.queueHandshake(upgrade, this.#clientOf('127.0.0.1', firstBytes))
   }
 

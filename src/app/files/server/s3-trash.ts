@@ -54,8 +54,9 @@ export class S3Trash {
   }
 
   /**
-   * Deletes the files whose retention has ended. A file must be old by this machine's clock and by
-   * the bucket's, so that one start with a wrong date deletes nothing.
+   * Deletes the files whose retention has ended. A file must be old both by this machine's clock
+   * and by the bucket's. Otherwise a server that started with a date far in the future would empty
+   * the trash.
    */
   async prune(retentionMs: number, signal: AbortSignal): Promise<void> {
     let bucketNowMs: number | undefined
@@ -72,7 +73,8 @@ export class S3Trash {
     try {
       await this.#bucket.copy(path, folder + path)
     } catch (error) {
-      // Another machine may have deleted the file meanwhile.
+      // The delete goes on without a copy in two cases: the file cannot be copied at all, or
+      // another machine has deleted it meanwhile.
       if (!cannotBeCopied(error) && (await this.#bucket.has(path))) throw error
     }
   }

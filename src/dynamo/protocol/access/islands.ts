@@ -88,7 +88,9 @@ export class Islands extends Machine<IslandsDependencies> {
     if (terms?.role !== 'client') return
     this.#setIsland(from, island)
     if (island !== undefined) this.#expiry.after(noticeMs.expire)
-    // This server will not accept the client's ticket, so the client needs a new one.
+    // Another island, or an earlier period of this one, has issued the client's ticket, so this
+    // server will not accept it. The event `cut-off` says that the ticket has ended, and that the
+    // client needs a new one. It is not about a lost connection.
     if (isOfOtherIsland(terms, island)) this.io.report({ type: 'cut-off', atMs: terms.issuedMs })
   }
 
@@ -105,6 +107,7 @@ export class Islands extends Machine<IslandsDependencies> {
   }
 
   #notify(client: PeerId): void {
+    // Only a connected peer has a negotiated wire version.
     if (this.dependencies.wireVersions.has(client))
       this.io.send(client, { type: 'island', island: this.#mode.id })
   }

@@ -28,8 +28,8 @@ export interface ListSizesDependencies extends ReadinessDependencies {
 
 export class ListSizes extends Machine<ListSizesDependencies> {
   /**
-   * For each list, the new items that are being written. The tally has them only once they are
-   * durable.
+   * For each list, the new items that are being written, each with the number of its writes under
+   * way. The tally has an item only once it is durable.
    */
   readonly #reserved = new Map<string, Counts<string>>()
 
@@ -39,14 +39,14 @@ export class ListSizes extends Machine<ListSizesDependencies> {
   }
 
   /**
-   * Reserves quota in its list for an item that is about to be written. An item that has a value is
-   * counted already.
+   * Reserves a place in its list for an item that is about to be written. An item that has a value
+   * already needs no new place, because the tally counts it.
    */
   *reserve(key: Uint8Array, itemsMax: number): Task<ListReservation> {
     const { routing, logs, replica } = this.dependencies
     const prefix = prefixOf(key)
-    // A peer that lacks part of the list, such as a stand-in for an owner, cannot count it.
-    // `'overloaded'` makes the device keep its write, and try again.
+    // A peer that lacks part of the list, such as a fallback, cannot count it. `'overloaded'` makes
+    // the device keep its write, and try again.
     if (!holdsList(this.dependencies, partitionOfList(routing.ring(), prefix))) return 'overloaded'
     const log = yield* logs.open(prefix)
     const tally = log?.tally

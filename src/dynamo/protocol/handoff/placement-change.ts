@@ -48,11 +48,13 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     if (record === undefined) return
     this.isUnderWay = true
     if (!isSame(record, wanted)) {
-      // Gaps are not stored, so a server that restarts during a ring change assumes a gap in each
-      // of its partitions. Those gaps get time to close before the placement changes. The reason is
-      // that a donor closes all of this server's gaps with one message, once it has sent all that
-      // it has for this server. If the change began now, that message would wait for the newly
-      // gained partitions too, and the old gaps would stay open for the whole change.
+      // A server that restarts during a ring change assumes a gap in each of its partitions,
+      // because gaps are not stored. It waits here for those gaps to close, unless a change of its
+      // own placement has begun already.
+      //
+      // A donor closes all of this server's gaps with one message, after it has sent all its copies
+      // for this server. If the new placement added partitions now, that message would wait for
+      // their copies too, and the gaps of the restart would stay open for the whole change.
       const untilMs = this.nowMs + (record.former === undefined ? placementMs.restart : 0)
       while (!gaps.isEmpty && this.nowMs < untilMs) yield* this.io.sleep(placementMs.poll)
       const former = record.former ?? { weight: record.weight, zone: record.zone }

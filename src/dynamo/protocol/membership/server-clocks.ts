@@ -3,9 +3,9 @@
  * Values can have an expiry time. If Ada's laptop is a day ahead, she must not take today's values
  * for expired. This file gives two results:
  *
- * - `leadMs`, the *lead*: how far this peer's wall clock is ahead of the servers'. A reader takes a
- *   value for expired only when its time has come by all of these clocks. The lead is stored, for a
- *   start without a network.
+ * - `leadMs`, the *lead*: how far this peer's wall clock is ahead of the slowest server's. A reader
+ *   subtracts it from its own time, so a value expires only when its time has come both here and
+ *   on those servers. The lead is stored, for a start without a network.
  * - `agreedMs`: the wall time that most clocks have reached. A delete cannot be undone, so timed
  *   deletes go by this time, which one server with a wrong date can neither advance nor hold back.
  *
@@ -20,12 +20,10 @@
  * asks the server again. She also asks when her wall clock jumps against her monotonic one, because
  * the clock was set or the device has slept.
  *
- * With full replication and no server, the clocks of the other browsers count for `agreedMs`. They
- * never change the lead, because a friend's date is no more likely to be right than this peer's.
- *
- * The *time sources* are the members whose clocks count for `agreedMs`: the other storing servers,
- * or else those browsers. While none is online, a time from the group's *mailbox* at a relay can
- * stand in.
+ * The members whose clocks count for `agreedMs` are its *time sources*. They are the other servers
+ * that store data. In a group of browsers without a server, they are the other browsers, and while
+ * none of those is online, a time from the group's mailbox at a relay stands in. A browser's clock
+ * never changes the lead, because a friend's date is no more likely to be right than this peer's.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
@@ -58,7 +56,7 @@ interface ClockSample {
   readonly offsetMs: number
   /** When the server was last asked for a new reading. It limits the rate of such requests. */
   askedAtMs: number
-  /** True once the server's clock has turned out to be further ahead. */
+  /** True once the server's clock has turned out to be later than this sample says (`refute`). */
   isRefuted?: true
 }
 
@@ -144,8 +142,9 @@ export class ServerClocks extends Machine<{
   }
 
   /**
-   * Call when a result of {@link wallMsAt} was too early. The clock is unknown until the server
-   * tells it again.
+   * Call when the server's clock is later than {@link wallMsAt} has said. A put finds that out when
+   * the server refuses it as past its deadline, although it still has time. The server's clock then
+   * counts as unknown, until the server has told its time again.
    */
   refute(server: PeerId): void {
     const sample = this.#samples.get(server)

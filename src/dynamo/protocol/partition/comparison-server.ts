@@ -2,19 +2,20 @@
  * Answers Merkle exchanges (`comparison.ts`) of the partitions that this peer owns, so that other
  * peers can hand off what it lacks.
  *
- * When this peer lacks a partition, several others may hold the same copies of it, and each would
- * send them. So the first that asks with more records than are here becomes the partition's
- * *donor*, under a lease that lasts while it keeps sending. The others are told to ask later, and
- * then find no difference. So each record travels about once.
+ * A request names *prefixes* of ring positions, each a node of the Merkle trie, with the asking
+ * peer's hash of that node (`sum`). The root has depth 0, and each node at the depth
+ * `partitionBits` is one partition. A node *above* that level spans several partitions.
+ * `isBelowPartitions` is true for a single partition, and for a part of one. An *entry* of the trie
+ * stands for one key.
+ *
+ * When this peer has a *gap*, which is a partition that it owns but has yet to receive, several
+ * others may hold the same copies of it, and each would send them. So the first peer that asks with
+ * more records than are here becomes the partition's *donor*, under a lease that lasts while it
+ * keeps sending. The others are told to ask later, and then find no difference. So each record
+ * travels about once.
  *
  * Replies cover only the copies that are on this peer's disk, because the asking peer may delete
  * its own copy once it learns that this peer has it.
- *
- * A request names *prefixes* of ring positions, each a node of the Merkle trie, with the asking
- * peer's hash (`sum`). One level of the trie, at the depth `partitionBits`, is the partitions.
- *
- * This peer has a *gap* in a partition that it owns, but has yet to receive. An *entry* of the
- * trie stands for one key.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import {
@@ -46,8 +47,9 @@ const leaseMs = 4000
  */
 const waitMsMax = 60_000
 /**
- * Longest wait of anti-entropy for a *slow transfer*, which here means data that creeps over a slow
- * connection, and not the move of a partition. It is enough for about 1 MiB at 32 kbit/s.
+ * How long anti-entropy waits at most while data is creeping to this peer over a slow connection
+ * (`#awaitsTransfer`). It is enough for about 1 MiB at 32 kbit/s. The names here call that a *slow
+ * transfer*. It has nothing to do with the transfer of a partition.
  */
 const transferWaitMsMax = 300_000
 /** A node with up to this many entries lists them instead of its children. */
@@ -242,6 +244,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
     if (asked.sum.count > sum.count && !this.#mayDonate(lease, partition)) return 'later'
     if (this.dependencies.gaps.isIn(partition))
       this.dependencies.moves.planned('take', partition, asked.sum.count)
+    // A partition that is empty here has no entries to load.
     return sum.count === 0 ? sum : 'needs-entries'
   }
 

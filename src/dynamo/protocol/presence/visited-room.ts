@@ -3,9 +3,10 @@
  * such as cursor positions. A room lives in the memory of one peer, its *host*. The candidates for
  * that role are ranked by the room's preference list (`hosts.ts`).
  *
- * All visitors of this peer, such as its tabs, share one subscription (`room-link.ts`) to the first
- * candidate that is ready. A `Stay` is one visitor's session. Its field `said` is the published
- * state, which is empty once the visitor has left.
+ * All visitors of this peer, such as its tabs, share one subscription, `#link`, to the first
+ * candidate that is ready (`room-link.ts`). A `Stay` is one visitor's session. Its field `said` is
+ * the published state, which is empty once the visitor has left. The host keeps each visitor under
+ * a *lease*, and drops it if the subscription does not renew that lease for some seconds.
  *
  * When a higher-ranked candidate becomes ready, the subscription moves there. The old host is not
  * notified, and the visitors that it has reported are still shown for a few seconds, so that nobody
@@ -68,8 +69,8 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
   }
 
   /**
-   * Adds a visitor, updates its state, or records its heartbeat. A visitor with version 0 only
-   * observes.
+   * Adds a visitor, updates its state, or records its heartbeat. A visitor whose `version` is 0 has
+   * published no state yet, and only watches the others.
    */
   show(stay: Stay, changed: () => void): void {
     const known = this.#sessions.get(stay.id)

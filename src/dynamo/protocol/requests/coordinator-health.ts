@@ -66,8 +66,8 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
   }
 
   /**
-   * True if puts should go to another coordinator. For this peer itself, the wait at its own disk
-   * decides, and no breaker.
+   * True if puts should go to another coordinator. This peer has no breaker for itself. It avoids
+   * itself while the wait at its own disk exceeds the patience.
    */
   isAvoided(peer: PeerId, owners: readonly PeerId[]): boolean {
     const { self, member } = this.dependencies
@@ -131,7 +131,10 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
     }
   }
 
-  /** Call when the coordinator has exceeded a put's patience, or has declined because it would. */
+  /**
+   * Call when the coordinator has not answered a put within the patience, or has declined the put
+   * because it knows that it is slow.
+   */
   late(peer: PeerId): void {
     const health = this.#healthOf(peer)
     if (health.breaker === 'open' && this.nowMs < health.probeAtMs) return

@@ -36,9 +36,10 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
   /** Cluster time of the latest put. */
   lastMs = 0
   /**
-   * True after a failed write. Normally a write is sent to the replicas while it is stored here.
-   * After a failure, the next write is stored here first. If the disk refuses that one too, no
-   * other peer has got it, and the caller can safely go to another coordinator.
+   * True after this peer's disk has refused a write. Normally the coordinator sends a write to the
+   * other owners while it stores it. While this flag is set, it stores the write first. If the disk
+   * refuses again, no other peer has got the write, so the caller can safely go to another
+   * coordinator.
    */
   hasDiskFailed = false
   /** The puts under way by their *name*, which is the request id followed by the key. */
@@ -79,10 +80,11 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
     const name = put.request + toMapKey(put.key)
     const remembered = this.remembered.get(name)
     const underway = this.#byName.get(name)
-    // How many acknowledgements this call needs, if the earlier attempt had `n` owners. W is capped
-    // by the number of owners, which may have changed since. The first term is W in the present
-    // ring, so a retry needs more if owners have joined. The second term is W in the earlier ring,
-    // so a retry does not need fewer because owners have left.
+    // How many acknowledgements this retry needs, if the key had `n` owners at the earlier attempt.
+    // W is capped by the number of owners, which may have changed since, and the larger of the two
+    // capped values counts. With W=2, a write that a lone owner has acknowledged needs a second
+    // acknowledgement once another owner has joined. A write that began with two owners still needs
+    // two after one has left.
     const quorumFor = (n: number): number =>
       Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
     // The `wallTime` 0 tells the caller that this answer repeats an earlier write.
@@ -97,8 +99,9 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
     // A retry of a write that still waits for the disk adds nothing to the backlog.
     if (underway === undefined && !this.dependencies.shedding.takes('put', put.timeoutMs))
       return done({ ...nothingWritten, status: 'overloaded' })
-    // A backlogged coordinator pays a token to replace a slow owner by a fallback peer. Each put
-    // earns a fraction of a token, so that these extra writes stay a small share of the load.
+    // `fallbacks` is a token bucket. A coordinator with a backlog spends a token each time that it
+    // replaces a slow owner by a fallback. Each put adds a fraction of a token, so that these extra
+    // writes stay a small share of the load.
     this.dependencies.fallbacks.earn()
     const commit = new WriteCommit(this.dependencies, put.request, check)
     const coordination = new PutCoordinator(this.dependencies, {

@@ -12,9 +12,10 @@
  * answers `not-owner` has another list of the cluster's members, so the two peers also compare
  * their lists.
  *
- * From the base class come the `tally` of the asked peers, `isSettled`, which is true once the
- * caller has its answer, and `waitUntilMs`. Until that time, about a second after its start, a read
- * that lacks replies waits for peers to come back.
+ * This class extends `QuorumRequest`, and inherits three fields that matter here. `tally` says
+ * which of the asked peers are pending, have replied or have failed. `isSettled` is true once the
+ * caller has its answer. Until `waitUntilMs`, about a second after its start, a read that lacks
+ * replies waits for peers to come back.
  */
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -232,8 +233,8 @@ export abstract class QuorumRead<
    * True when the read has enough replies to answer. Not every reply counts for a quorum:
    * `#countedIn` says which do. A strict read needs R replies that count, in each ring.
    *
-   * A sloppy read also accepts R replies of which fewer count, but only when no other owner is
-   * expected to reply. One of these must then be true:
+   * A sloppy read can do with less. It needs R replies of any kind, even if not all of them count,
+   * and no other owner may still be expected to reply. In addition, one of these must be true:
    *
    * - At least one of the replies counts in the serving ring.
    * - The wait for peers to come back is over, and at least one of the replies holds a value.
@@ -279,10 +280,10 @@ export abstract class QuorumRead<
    *
    * - A full replica waits for its own reply, because the other members may have just arrived with
    *   nothing.
-   * - Any other browser may have missed writes while it was closed. Say that Ada reads with R=2,
-   *   and her own replica and a fallback have replied. Both may lack the latest write
-   *   (`areUnproven`), while an owner that has it is about to reply. So the read waits for the
-   *   owners that it has asked.
+   * - This peer is a browser that is no full replica, and may have missed writes while it was
+   *   closed. Say that Ada reads with R=2, and her own replica and a fallback have replied. Both
+   *   may lack the latest write (`areUnproven`), while an owner that has it is about to reply. So
+   *   the read waits for the owners that it has asked.
    */
   #needsPendingReply(): boolean {
     const { routing } = this.dependencies
@@ -298,9 +299,10 @@ export abstract class QuorumRead<
   }
 
   /**
-   * True for an owner that has not replied, if it or this peer is joining, or this peer has just
-   * started: their first connection is about to open. Otherwise a server that restarts would answer
-   * from its own stale copy and that of whichever fallback connects first.
+   * True if an owner has not replied, but its first connection to this peer is probably about to
+   * open. That is so just after this peer's start, and while either of the two is joining. The read
+   * waits for such an owner. Otherwise a server that restarts would answer from its own stale copy
+   * and that of whichever fallback connects first.
    */
   #isAboutToConnect(owner: PeerId): boolean {
     const { routing, detector } = this.dependencies
@@ -354,7 +356,10 @@ export abstract class QuorumRead<
     )
   }
 
-  /** Asks further peers of the preference list. False when none is left. */
+  /**
+   * Asks up to `count` further peers of the preference list. A strict read asks only owners, and a
+   * sloppy read fallbacks too. Returns false if no peer is left to ask.
+   */
   #askNext(count: number): boolean {
     const peers = firstReachable(
       this.dependencies.routing,

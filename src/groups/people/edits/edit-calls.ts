@@ -66,16 +66,23 @@ export function editCalls(host: PeopleHost, attachments?: Attachments): EditCall
         const chosen = missing.filter(edit => only?.has(edit.id) ?? true)
         // The files go first, so that no crash leaves an accepted entry without its photo.
         await attachments?.add(peer, file, chosen.map(previewOf))
-        // Cy's file could give a dot of Ben's as her own, and accepting that edit would then hide
-        // his write. So `accept` must know which dots belong to members.
+        // An accepted edit supersedes Cy's original write, which her file names by its dot. But the
+        // file is untrusted. If it named a dot of Ben's, accepting the edit would supersede his
+        // write. So `accept` ignores the dots that belong to members.
         const isMemberDot = await memberDotTest(peer, await groupWithId(host, id))
         for (const edit of chosen) await accept(peer, edit, isMemberDot)
+        // This waits for the accepted edits to reach the mailbox. They are stored on this device,
+        // so the call succeeds even if they do not get there in time.
         await hasUploaded(host, peer)
       })
     }
   }
 }
 
+/**
+ * Shows an edit with the values that it would replace. The group is known to lack this edit, so
+ * `mayHaveArrived` is false.
+ */
 function previewOf({ edit, replaced }: MissingEdit): UnsentEdit {
   const values = replaced.flatMap(({ value }) => value ?? [])
   return shownEdit({ ...edit, mayHaveArrived: false }, values)

@@ -17,12 +17,12 @@ import { newestRoster } from '../rosters/roster-chain.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
 
 /**
- * The guest's standing in the group of an offered link. `invite` is the link to use.
+ * The standing of the guest, Ben, in the group of an offered link. `invite` is the link to use.
  *
- * - `present`: she is in that group already.
- * - `removed`: she was removed, and the rosters confirm the offered link. `replaces` has the ids of
+ * - `present`: he is in that group already.
+ * - `removed`: he was removed, and the rosters confirm the offered link. `replaces` has the ids of
  *   the links before it.
- * - `outdated`: she was removed, and the offered link is an old one. An owner has yet to renew the
+ * - `outdated`: he was removed, and the offered link is an old one. An owner has yet to renew the
  *   offer.
  * - `new`: no group on this device is known to be that of the link.
  */
@@ -38,17 +38,21 @@ export type Standing =
 /**
  * Finds the guest's standing in the group of the `offered` link.
  *
- * It is called twice: before Ben *claims* the invitation, which can be done only once, and again
- * before his device joins. The link may change in between, and the offer would then look outdated
- * although he has used the invitation up. So the second call passes the `replaces` of the first as
- * `confirmedReplaces`, which shows that the rosters had confirmed the offered link when he claimed
- * it.
+ * It is called twice: before Ben *claims* the invitation, which uses it up, and again before his
+ * device joins. Say that Ada replaces the link between the two calls. The offered link is then an
+ * old one, but `outdated` would leave Ben with a used invitation and no group.
+ *
+ * So the second call passes the `replaces` that the first has returned, as `confirmedReplaces`.
+ * That argument says that the rosters had confirmed the offered link when he claimed it, and he
+ * then still gets the standing `removed`.
  */
 export async function standingOf(
   host: PeopleHost,
   offered: Invite,
   confirmedReplaces?: readonly string[]
 ): Promise<Standing> {
+  // The cluster name of a group's first link stays in all its later links. Anybody can copy it into
+  // an offer, so it only selects the groups to check.
   const firstClusterOf = ({ firstCluster, cluster }: Invite): string => firstCluster ?? cluster
   const candidates = (await host.groups.read()).filter(
     group => firstClusterOf(group.invite) === firstClusterOf(offered) || usesLink(group, offered)
@@ -102,12 +106,13 @@ function hasHadLink(group: KnownGroup, offered: Invite): boolean {
 }
 
 /**
- * Brings the device's record of the group up to date with the rosters, and returns it. `reader` is
- * the `PeopleHost`, the device's access to relays, with which the caller reads further rosters.
+ * Brings the device's record of the group up to date with the rosters, and returns it. It also
+ * returns `reader`, the `PeopleHost` (the device's access to relays) through which the caller
+ * should read further rosters. Normally that is `host` itself.
  *
  * The group may have changed relays since Ben's removal, and the relays that he knows may be off.
- * Then `reader` reads the rosters at the offered relays. Anybody can name relays in an offer, so
- * the record itself does not move to them.
+ * So if the update fails, and the offer names only other relays, `reader` uses the offered relays.
+ * Anybody can name relays in an offer, so the device's record stays as it is.
  */
 async function refreshedGroup(
   host: PeopleHost,

@@ -1,7 +1,7 @@
 /**
  * Translates a device's records of its user and her groups between the form that the code works
- * with (`host.ts`) and their form on disk. A browser and an always-on copy call it on each read and
- * write, so no other file knows these names:
+ * with (`host.ts`) and their form on disk. Both a browser and an *always-on copy*, which is a
+ * group's member in Node.js, call it on each read and write. So no other file knows these names:
  *
  * | in the code                                  | on disk                  |
  * | -------------------------------------------- | ------------------------ |
@@ -15,8 +15,10 @@
  * The fields on the left mean this:
  *
  * - A *roster* is the signed announcement of a group's new link. Format 2 gives each person a role.
- *   `seen` names the segments of rosters that the device has already acted on.
- * - A *forward* stands for a place at a relay that the group no longer uses.
+ *   A relay stores rosters as *segments*, and `seen` names those that the device has acted on.
+ * - A *forward* is a place where the group's rosters were stored before it got another owner or
+ *   other relays. A member who has been away still looks there, and the last roster there is her
+ *   forwarding address. `key` is the key that has signed that roster.
  * - A *storage* holds the group's data from an earlier link. `leftLinks` marks the storage that the
  *   group goes on using. `setAsideLinks` marks a storage whose edits must not be sent.
  * - In a *lockout*, a person whose device was stolen gets a new keyring and new keys.

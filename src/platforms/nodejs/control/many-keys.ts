@@ -19,7 +19,10 @@ export interface KeyWrite {
   readonly expiresAt?: number | undefined
 }
 
-/** A page of results for `getMany`. The field `item` of each result holds a whole key. */
+/**
+ * A page of results for `getMany`. It has the form of a list's page, but each result's field `item`
+ * holds a whole key, and not the name of an item in a list.
+ */
 export type KeysPage = ListPage<Pick<GetResult, 'from'>>
 export type Durable = { readonly durable: boolean }
 
@@ -51,7 +54,8 @@ const writesAtOnce = 64
 const backpressure = { backlogMin: 2048, pollMs: 250, pollsMax: 20 } as const
 
 /**
- * The context of a key without a record. It covers no write, so it needs no signature, and
+ * The context of a key without a record. A context is normally signed, so that a caller cannot
+ * alter it to supersede writes that she has not read. This empty one supersedes nothing, and
  * `putMany` passes it on as no context.
  */
 const noContext = new Uint8Array()

@@ -19,9 +19,9 @@ interface Abortable {
 }
 
 /**
- * Returns a request's signal, and how long it may wait for its turn, as behind the lock of its key.
- * That wait has a limit only if the caller has passed `timeoutMs` herself. `named` lists the
- * options that she has passed.
+ * Returns a request's signal, and how long the request may wait before it begins, for example for
+ * the lock of its key. That wait has a limit only if the caller has passed `timeoutMs` herself.
+ * `named` lists the options that she has passed.
  */
 export function waitOf({
   signal,
@@ -170,7 +170,7 @@ export function checkChanges(
     )
   reader.finish()
   const { list } = checkRange(name, undefined)
-  // Throws for a name that leaves no bytes of the key for an item.
+  // This throws if the list's name is so long that not even an item of one byte fits into a key.
   keyBytes([list, Uint8Array.of(0)])
   return { asked: { list, cursor: cursor as string | undefined }, signal }
 }
@@ -185,7 +185,7 @@ export function checkLists(call: string, given: unknown): readonly Uint8Array[] 
         `${call} needs collections or the names of lists, got ${kindOf(each)}.`
       )
     const list = partBytes(name)
-    // Throws for a name that leaves no bytes of the key for an item.
+    // This throws if the list's name is so long that not even an item of one byte fits into a key.
     keyBytes([list, Uint8Array.of(0)])
     return list
   })
@@ -221,7 +221,7 @@ export function checkRangeWatch(
     to: reader.get('to'),
     reverse
   })
-  // Throws for a name that leaves no bytes of the key for an item.
+  // This throws if the list's name is so long that not even an item of one byte fits into a key.
   keyBytes([range.list, Uint8Array.of(0)])
   return { range: { ...range, limit: limit ?? range.limit }, signal }
 }

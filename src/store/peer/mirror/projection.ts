@@ -1,8 +1,8 @@
 /**
  * A *projection* is what one watch or observable sees of a *mirror*, this tab's copy of a watched
- * range (`mirror.ts`): the items within its limit, each decoded into a row. Only changed items are
- * decoded again, so a change otherwise costs one copy of an array. Many items are decoded in time
- * slices.
+ * range (`mirror.ts`): the items within its limit, each decoded into a row. After a change, only
+ * the changed items are decoded again, and the array of rows is copied once. If there are many
+ * items to decode, the work is split into time slices.
  *
  * An item's *name* is its id as a string, and a *cursor* is a position between names in the range's
  * `order`. The mirror calls `touch` for each changed item, and then `refresh`.
@@ -95,6 +95,8 @@ export class Projection<Row, Fault> implements MirrorReader {
   snapshot(): Projected<Row, Fault> {
     const { order } = this.#dependencies.mirror.subject
     const { from = 'kept', isKnown = false } = this.#state ?? {}
+    // If the list is *orphaned*, the owners themselves may lack items, so it does not count as
+    // whole.
     const isWhole = this.#state?.isWhole === true && this.#state.isOrphaned !== true
     const { names, all } = this.#rows
     // An edit that adds an entry pushes the last one out of a full window.
@@ -118,13 +120,19 @@ export class Projection<Row, Fault> implements MirrorReader {
     return projected
   }
 
-  /** Unchanged rows stay the same array. */
+  /**
+   * Returns the last snapshot's array if the rows are unchanged, since snapshots are compared by
+   * identity.
+   */
   #rowsWithinLimit(all: readonly Row[], isCut: boolean): readonly Row[] {
     if (all === this.#lastSnapshot?.all) return this.#lastSnapshot.projected.rows
     return isCut ? all.slice(0, this.limit) : all
   }
 
-  /** An unchanged cursor stays the same array. The end of the range has no bytes. */
+  /**
+   * Returns a cursor as bytes, or `undefined` for the end of the range. An unchanged cursor gives
+   * the last snapshot's `Uint8Array`.
+   */
   #bytesOfCursor(next: string): Projected<Row, Fault>['next'] {
     if (next === this.#lastSnapshot?.next) return this.#lastSnapshot.projected.next
     return next === this.#dependencies.mirror.subject.order.end ? undefined : fromMapKey(next)

@@ -3,11 +3,12 @@
  * in another tab. A *visitor* is a participant of the room, who shares a small state such as a
  * cursor position.
  *
- * While the call is open, the peer asks the tab two things through a callback, and repeats each as
- * soon as it is answered:
+ * While the call is open, the peer sends the tab two kinds of *question* through the callback
+ * `askTab`. The next question of a kind waits for the answer to the last:
  *
  * - `serveVisit` asks for the visitor's next state, in a long poll, and passes it to the room.
- * - `UpdateSender` hands the tab the next update of the other visitors.
+ * - `UpdateSender` hands the tab the next update of the other visitors. The tab's answer is only
+ *   an acknowledgement.
  *
  * Only one question of each kind is open at a time, so nothing queues up for a slow side. A tab
  * that is closed or frozen simply stops answering. And a new leader that gets the call again learns
@@ -58,7 +59,8 @@ export async function serveVisit(
   askTab: AskTab,
   signal: AbortSignal | undefined
 ): Promise<void> {
-  // A signal of its own, so that many visits do not all listen to the peer's.
+  // Each visit derives its own signal from the peer's. Otherwise many visits would pile up their
+  // listeners on that one signal.
   const stopped = AbortSignal.any([peer.stopped])
   let sender: UpdateSender | undefined
   try {

@@ -52,6 +52,10 @@ export class WatchReads {
     )
   }
 
+  /**
+   * Reads one page of a range. `isOneReply` ends the page with the first reply that is full, so a
+   * broken connection costs only that one reply.
+   */
   range(range: CheckedRange, r: number, isEnough: IsEnough): Promise<RangeReading | undefined> {
     return this.#read(r, isEnough, request =>
       new Ranges(this.#peer.run, this.#peer.view, this.#peer.reads).read(
@@ -72,6 +76,7 @@ export class WatchReads {
     read: (request: CheckedRequestOptions) => Promise<Found>
   ): Promise<Found | undefined> {
     let best = await this.#once(firstR, read)
+    // A larger quorum can help only if the owners have answered, and not this device's local view.
     for (let r = firstR; best?.from === 'owners' && !isEnough(best.replied);) {
       r = Math.max(r, best.replied.length) + 1
       const found = r > best.n ? undefined : await this.#once(r, read)
