@@ -21,7 +21,11 @@ export function storedBytes({ size, key }: Pick<FileReference, 'size' | 'key'>):
   return key === undefined ? size : size + Math.ceil(size / chunkBytes) * tagBytes
 }
 
-/** A copy that does not depend on the file from which `blob` is read. */
+/**
+ * Copies a blob into memory. A stored blob is backed by a file on the disk. If that file is
+ * deleted, the blob becomes unreadable under Node.js, and in a browser it keeps the file on the
+ * disk. The copy has neither problem.
+ */
 export async function inMemory(blob: Blob): Promise<Blob> {
   return new Blob([await blob.arrayBuffer()])
 }

@@ -5,8 +5,8 @@
  * the user's page learns that the action is stuck. An operator can add an *order* to retry now or
  * to abandon (`operator.ts`).
  *
- * An action is named `SENDER:ID`, where the sender is its device. In the list, the item of that
- * name is its record, and an order's item is that name, a slash, and the order.
+ * An action is named `SENDER:ID`, where the sender is its device. The list has the action's record
+ * under the item `SENDER:ID`, and each order for it under `SENDER:ID/ORDER`.
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, jobSenderPrefix, stuckList } from '../keys/action-keys.ts'
@@ -17,7 +17,7 @@ import { anyJson, stuckMarkerId, type StoredAnswer } from './stored.ts'
 
 /** What the record of a stuck action says of a failed attempt. */
 interface FailedRun {
-  /** The action's name. */
+  /** The action as `SENDER:ID`, which is its item in the list. */
   readonly name: string
   readonly sender: { readonly name: string; readonly peerId: string }
   readonly subject: Pick<StuckRecord, 'id' | 'name' | 'user' | 'kind'>

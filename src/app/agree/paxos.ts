@@ -32,9 +32,9 @@ export interface State {
 }
 
 /**
- * What `change` is told beside the value: the ballot of this round, and the value's lineage. With a
- * `Proposer`, each ballot's round number is one above the last promise, so it counts the rounds of
- * all proposers of the key.
+ * What `change` is told beside the value: the ballot of this round, and the value's lineage. A
+ * `Proposer` numbers each ballot one above the key's last promise, whoever made that promise. So
+ * the round number of a ballot is a running count for the key, and not for one proposer.
  */
 export interface Round {
   readonly ballot: Ballot
@@ -123,8 +123,9 @@ export class Paxos<Value> {
   }
 
   /**
-   * Calls `change` in each round, and returns the result that has been agreed. `change` may get
-   * its own earlier result.
+   * Calls `change` in each round, and returns the result that has been agreed. A round that this
+   * proposer has lost may still have stored its value, so `change` may be given its own result of
+   * that round.
    */
   async propose<Next extends Value | undefined>(
     change: (value: Value | undefined, round: Round) => Next | Promise<Next>

@@ -47,7 +47,10 @@ export const tusHeaders = {
   'tus-resumable': '1.0.0',
   'content-type': 'application/offset+octet-stream'
 } as const
-/** With the blob's own type, a parser such as `express.json` would take the body. */
+/**
+ * A file is not sent with its own media type. If that were JSON, for example, a middleware such as
+ * `express.json` would consume the body before the handler could read it.
+ */
 const plainHeaders = { 'content-type': 'application/octet-stream' }
 
 /** A request ends when no byte has moved for so long. */
@@ -72,7 +75,8 @@ export class HandlerRemote implements Remote, Catalog {
   /**
    * The bytes sent since the last broken upload. A proxy passes a request on only when it has all
    * of it, so a break costs the whole part that is under way. So parts are small after a break, and
-   * grow: each has a quarter of this count. The initial value gives the first part its size.
+   * grow as the upload goes well: a part's size is a quarter of these bytes, within the limits. The
+   * count starts at a value that makes the first part `partBytes.first` long.
    */
   #bytesSinceBreak = 4 * partBytes.first
   /** The size limit of a part. It is lowered when a proxy refuses a part as too large. */

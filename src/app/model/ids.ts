@@ -32,12 +32,13 @@ let lastMs = 0
  * rating of each book, use the book's id as the `name`.
  *
  * The last 50 messages of a chat are `useEntries(messages, { reverse: true, limit: 50 })`. The time
- * comes from the author's device, so a modified client can choose any. It can also add further ids
- * with its user's ending, so count a vote only if `id === ownId(authorOf(id), 'vote')`.
+ * comes from the author's device, so a modified client can choose any time. It can also make up
+ * further ids that end with its user's name, so count a vote only if
+ * `id === ownId(authorOf(id), 'vote')`.
  *
- * Such an id is any text, a `~`, and the user's name. The name is escaped as by
- * `encodeURIComponent`, with `%7E` for a `~`. A name of over 200 bytes is `=` and its base64url
- * instead.
+ * Every id that `ownId` makes consists of a text, a `~`, and the user's name. The name is escaped
+ * as by `encodeURIComponent`, with `%7E` for a `~`. A name of over 200 bytes is `=` and its
+ * base64url instead.
  *
  * @example await items.put(ownId('ada'), { title: 'Tea', done: false })
  */

@@ -7,10 +7,12 @@
  * 2. Any other change, such as an expiry or a back end's write, has an unknown size. It requests a
  *    *recount*, a full scan of the account that corrects the counter (`recounts.ts`).
  *
- * Files and history records have counters of their own in the account's row (`stored.ts`). A
- * *group* of files is a name under which files are stored, like that of a list, and tells their
- * account. A page can fill a new team before any server knows it, and that data is charged to the
- * account of the team's *founder* until then.
+ * Files and history records have counters of their own in the account's row (`stored.ts`). Each
+ * file is stored under a name, its *group*, which has the form of a list's name. That name decides
+ * which account pays for the file.
+ *
+ * Ada's page can create a team offline and fill it, so the team's data may arrive before any server
+ * knows the team. That data is charged to a *founder* account of Ada's until a server does know it.
  *
  * Each server runs this class, and they share the ledger.
  */
@@ -103,6 +105,7 @@ export class Counts {
   }
 
   bytesMaxOf(name: AccountName): number | undefined {
+    // The cell `bound` is a quota that `setSpace` has given this account. It overrides the model's.
     return bytesIn(this.ledger.get(name)?.row['bound']) ?? declaredBytesMax(this.rules, name)
   }
 
@@ -362,6 +365,8 @@ export class Counts {
     const measured = await this.#measure(account, 'entries')
 
     const estimate = account.entryBytes
+    // `growth` is the net size of the writes that were counted during the scan. The scan may have
+    // missed them.
     const growth = estimate - estimateBefore
     // The scan may have seen an entry that came and went, or whose delete was not stored yet.
     const maybeSeenDeleted = subtracted.validated - subtractedBefore

@@ -1,7 +1,7 @@
 /**
  * The work of `dynamesh import`, in two passes: `checkFile` checks the whole file against the model
  * and the cluster, and `writeFile` then writes it. Each record is compared with what its key has,
- * so a second run writes only what the first has left.
+ * so if an import is interrupted and run again, it writes only what is still missing.
  *
  * The first pass *spools* its writes to a temporary file. If all keys are new, the second pass
  * sends those, and need not read the file again. A *record* here is one row or JSON object of the
@@ -245,8 +245,8 @@ async function writesOfBatch(
     else if (isNew) counts.added++
     else counts.changed++
     batchWrites.push(...writes)
-    // Saved writes can be sent only if all their keys are new. After a write to any other key, the
-    // second pass must compare again.
+    // The spool (`checked`) can be used only if all its keys are new. If a record changes an
+    // existing key, the spool is discarded, and the second pass compares all records again.
     if (writes.length > 0 && now.siblings.length > 0) await checked?.discard()
     if (isNew || writes.length === 0 || examples.length >= examplesMax) continue
     const shown = (siblings: Siblings): unknown => formats.shown(record.key, siblings)

@@ -70,8 +70,9 @@ export class RowReader {
     const { key, entry: input } = record
     // A plain row is *foreign*: it comes from another program, which may write the text "42" where
     // the model means a number. If the model comes from `defineModel`, such a row is always
-    // converted. So is a record with *long numbers*, which JavaScript would round. A text field
-    // gets all their digits, and those that are left are refused, or rounded with `--round`.
+    // converted. So is a record with *long numbers*, which JavaScript would round. A long number in
+    // a text field keeps all its digits. Any other long number is refused, or is rounded if
+    // `--round` is given.
     const isForeign = wrapped === undefined && this.#rules.isDefined
     if (hasLongNumbers || isForeign) {
       const entry = this.#converted(key, input, isForeign)
@@ -177,6 +178,7 @@ export class RowReader {
     // An integer keeps all its digits as an id, also one that JavaScript would round.
     const integerText = /^-?\d+$/.exec(digitsOf(input) ?? '')?.[0]
     const key = keyOf(list, integerText ?? input, column ?? idField)
+    // With `true`, the id stays a field of the entry if the model does not say whether it is one.
     if (column !== undefined && !this.#isField(column, fieldOf(list ?? ''), true))
       fields.delete(column)
     return { key, expiresAt: undefined, entry: Object.fromEntries(fields) }

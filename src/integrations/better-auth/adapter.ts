@@ -48,10 +48,10 @@ const config = {
  * `better-auth` 1.7.30 or a later 1.x. An option such as `{ name: 'development' }` opens a second,
  * separate set of accounts.
  *
- * A transaction that fails is rolled back, but an ended login and a used token stay so. It is not
- * isolated: other requests see its rows meanwhile. If a crash or an outage cuts it off, or it has
- * changed over 10,000 rows, its first rows stay. A new user with her first password or provider is
- * atomic even then.
+ * A transaction that fails is rolled back, but a login that it has ended stays ended, and a token
+ * that it has used stays used. A transaction is not isolated: other requests see its rows
+ * meanwhile. If a crash or an outage cuts it off, or it has changed over 10,000 rows, its first
+ * rows stay. A new user with her first password or provider is atomic even then.
  *
  * Ids are texts and cannot change, so `generateId: 'serial'` and `generateId: false` are refused.
  * `onDelete` may be `'cascade'` or `'set null'`. Neither `'restrict'` nor `required` is enforced. A
@@ -83,7 +83,8 @@ export function dynameshAdapter(
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
     // A server that is cut off reads through `local`, which asks only its own replica. It cannot
-    // remove a session, so it queues its sign-outs until it is connected again.
+    // remove a session, so it queues its sign-outs until it is connected again. The last argument
+    // of `Queries` says whether its queries form a transaction.
     const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
     const signOuts = new SignOuts(store, id => tables.remove('session', id, []))
     // Sign-outs may still be queued, if the machine has restarted during an outage.

@@ -94,7 +94,10 @@ export class Queries {
     return count
   }
 
-  /** If another caller takes the first matching row, the next one is tried. */
+  /**
+   * Writes one matching row. If another caller changes or deletes that row first, so that it no
+   * longer matches, the next matching row is tried.
+   */
   async writeOne(table: string, where: Where, write: Write): Promise<Row | undefined> {
     if (table === userTable) await this.#storePendingUser()
     for await (const { id } of this.#find(table, where)) {

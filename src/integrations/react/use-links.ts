@@ -50,7 +50,8 @@ export interface LinkOpening {
   /**
    * What to ask the user. `'device'`: has she made this link herself? Its maker gets all her groups.
    * `'invitation'`: is this the browser that she wants to use? The link works only once.
-   * `'replacement'`: does she trust the sender? Her copy of `replaced` moves to the link.
+   * `'replacement'`: does she trust the sender? The link claims to be the new link of her group
+   * `replaced`, and a yes moves her data of that group to it.
    */
   readonly question?: 'device' | 'invitation' | 'replacement'
   /** The group whose link is to be replaced. */

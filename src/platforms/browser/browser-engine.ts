@@ -133,10 +133,11 @@ export function prepareToLead(
   }
   return term => {
     // Dialling early saves time, so the dial normally begins while the database opens. There are
-    // two exceptions. If this tab takes over from another leader, the app may have cut the network.
-    // And on a *first visit*, a page without a database already shows rows from the group's
-    // mailbox, which the peer must store before it meets another peer. `shownNames` is set in that
-    // case: it names the parts of the mailbox that the page shows.
+    // two exceptions. If this tab takes over from another leader, the app may have cut the peer's
+    // network on purpose, and an early dial would connect all the same. And on a *first visit*, a
+    // page without a database already shows rows from the group's mailbox, which the peer must
+    // store before it meets another peer. `shownNames` is set in that case: it names the parts of
+    // the mailbox that the page shows.
     const dialsAtOnce = !term.isTakeover && term.handover?.shownNames === undefined
     const earlyDial = dialsAtOnce && navigator.onLine ? dialEarly(checked, clock) : undefined
     const { network } = engineParts(platform, loadMember, earlyDial)

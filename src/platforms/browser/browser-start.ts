@@ -137,7 +137,8 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
       setupOf: next => setupOf(next, checkPeerOptions({ defaults: browserDefaults }, next))
     },
     // If the page's scripts came from the cache, the engine probably will too. The tab then draws
-    // its first rows before it loads the engine.
+    // its first rows before it loads the engine, because running that script would delay them. An
+    // engine that must be downloaded is requested at once.
     hasScriptsAtHand: !performance.getEntriesByType('resource').some(isDownloadedScript),
     persist: canAskToPersist() ? async () => void (await navigator.storage.persist()) : undefined,
     onLeaving,

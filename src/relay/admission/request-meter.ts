@@ -79,8 +79,9 @@ export class RequestMeter<Reason extends string> {
   }
 
   /**
-   * Counts a refusal and returns its reason. The operator is told if the relay is at fault: the
-   * refusal has a cause, or a newer relay process has taken over the storage (`'superseded'`).
+   * Counts a refusal and returns its reason. The operator is told if the relay is at fault. That is
+   * so if the refusal wraps an underlying error as its `cause`, or if a newer relay process has
+   * taken over the storage (`'superseded'`).
    */
   countRefusal(refusal: StoreError): Reason {
     const reason = refusal.details['reason'] as Reason

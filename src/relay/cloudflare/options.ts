@@ -49,17 +49,17 @@ export interface WorkerRelayOptions {
    */
   readonly limits?: { readonly [Name in keyof WorkerRelayLimits]?: number | undefined } | undefined
   /**
-   * True, or options, sends the groups' notices as Web Push. It needs no further binding and no
-   * secret. A push is dropped if its service asks for a wait of over 30 seconds, and a deploy may
-   * lose the pushes that wait.
+   * Pass `true` or options to send the groups' notices as Web Push. It needs no further binding and
+   * no secret. A push is dropped if its service asks for a wait of over 30 seconds, and a deploy
+   * may lose the pushes that wait.
    * @default false
    */
   readonly push?: boolean | RelayPushOptions | undefined
   /**
-   * True, or limits, also keeps the groups' encrypted files. It needs the binding `RELAY_ALBUMS`.
-   * It needs no R2. The default quotas take what the mailboxes leave of the free plan's 5 GB, which
-   * is about 650 photos of 400 kB for a group. An album is checked weekly, so what expires goes up
-   * to two weeks later than on Node.js.
+   * Pass `true` or limits to keep the groups' encrypted files too. That needs the binding
+   * `RELAY_ALBUMS`, and no R2. The default quotas take what the mailboxes leave of the free plan's
+   * 5 GB, which is about 650 photos of 400 kB for a group. An album is checked weekly, so expired
+   * files are deleted up to two weeks later than on Node.js.
    * @default false
    */
   readonly files?: RelayFileOptions | undefined

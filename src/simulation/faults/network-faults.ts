@@ -85,6 +85,7 @@ export const slowLine: FaultAction = scene => {
 
 function cut(scene: FaultScene, one: readonly PeerId[], other: readonly PeerId[]): string {
   const { network } = scene.cluster
+  // Half of the cuts are abrupt, which means that the peers notice them at once.
   const abrupt = scene.random.below(2) === 0
   const links = one.flatMap(a => other.flatMap(b => [[a, b] as const, [b, a] as const]))
   for (const [from, to] of links) network.block(from, to, abrupt)

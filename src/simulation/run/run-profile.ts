@@ -162,7 +162,10 @@ function withMoves(profile: RunProfile, random: Prng): RunProfile {
   }
 }
 
-/** A run with slow links and no faults. Values are scaled to match a megabyte on a real link. */
+/**
+ * A run with slow links and no faults. Its links are slower than real ones, so that its values of
+ * up to 16 KiB take about as long as a megabyte would on a real link.
+ */
 function withUplinks(profile: RunProfile, lines: readonly Uplink[]): RunProfile {
   const { workload, set } = profile
   return {
@@ -344,8 +347,8 @@ function drawKinds(
 }
 
 /**
- * Absence after which members that are not durable are evicted. Short in `outliving` runs, or
- * absent owners would block reaping.
+ * Draws the absence after which members that are not durable are evicted. It is always short in
+ * `outliving` runs, because an absent owner blocks the reaping of tombstones until it is evicted.
  */
 function drawEviction(random: Prng, forgetting: Forgetting): number {
   const isLong = random.below(2) === 0
@@ -429,7 +432,8 @@ function drawPeerProfile(
     ...(isMixed ? { weight: isClient ? 0 : weight, durable } : {}),
     ...(isMixed && !durable ? { settleMs: drawSettling(random.fork('settling')) } : {}),
     ...(hasSkew ? { wallSkewMs: drawSkew(random) } : {}),
-    // Folders can be rolled back, browser databases cannot. Runs with disk damage model folders.
+    // A server's folder can be replaced by an older snapshot of it, and a browser's database
+    // cannot. In a run with disk damage, every peer stores its data in a folder.
     mayRollBack: random.below(2) === 0 || takesDamage
   }
 }
@@ -444,7 +448,8 @@ function drawSettling(random: Prng): number {
 
 /**
  * Draws the profile of the set that `shared-sets.ts` updates. A run with `partBytesMax` has no set,
- * because its values are limited to a few hundred bytes, which the set would outgrow.
+ * because its values are limited to a few hundred bytes, which the set would outgrow. Three in four
+ * of the other runs have one.
  */
 function drawSet(
   random: Prng,

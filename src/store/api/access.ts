@@ -68,7 +68,8 @@ export interface TicketLimits {
   /**
    * Reads, writes, and the messages of watches and rooms. An update counts twice, and each rate
    * allows a burst of two seconds' worth. Past it, a read gives the device's copy, or fails with
-   * `ERR_OVERLOADED`. A write waits in the outbox, unless it needs a read or names a `w` above 1.
+   * `ERR_OVERLOADED`. A write waits in the outbox, unless it must read first, or you have passed a
+   * `w` above 1.
    * @default 20,000
    */
   readonly requestsPerSecond?: number | undefined
@@ -125,8 +126,8 @@ export interface TicketInfo {
 /** Options of `revoke`. */
 export interface RevokeOptions {
   /**
-   * Rejects with `ERR_FORBIDDEN` if the peer is a member. A visitor can name any id to your ticket
-   * route, also a server's.
+   * Rejects with `ERR_FORBIDDEN` if the peer is a member. Set it if the id has come from a visitor.
+   * She can send your ticket route any id, even a server's, and you would then revoke that server.
    * @default false
    */
   readonly onlyClient?: boolean | undefined
@@ -151,8 +152,8 @@ export interface RevokeResult {
 /** Options of `expireTickets`. */
 export interface ExpireTicketsOptions {
   /**
-   * The longest `lifetimeMs` of the tickets that this client was issued. The servers remember the
-   * call for so long. A backup does not have it.
+   * The longest `lifetimeMs` of the tickets that this client was issued. The servers remember for
+   * this long that the tickets have ended. A backup does not record that.
    * @default 30 days
    */
   readonly lifetimeMs?: number | undefined

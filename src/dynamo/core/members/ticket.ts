@@ -9,7 +9,7 @@
  * member record.
  *
  * While the cluster's key is being replaced, a ticket is signed with both the old and new keys. A
- * peer accepts it if it trusts any of them.
+ * peer accepts the ticket if it trusts at least one of those keys.
  *
  * A client's ticket also lists its *grants*: its permissions on key prefixes (`grants.ts`).
  */
@@ -244,6 +244,7 @@ function suffixOf({ ending, label }: Grant): Uint8Array | undefined {
 
 function writeGrant(out: Writer, grant: Grant, lastSuffix: Uint8Array): void {
   const { prefix, read, write, itemsMax = 0, exact = false } = grant
+  // `true` writes a field even if it is empty. An empty prefix is valid, and covers all keys.
   out.bytes(1, prefix, true)
   out.bool(2, write)
   out.bool(3, read)

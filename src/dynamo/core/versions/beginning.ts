@@ -17,8 +17,8 @@
  * | 5 hexadecimal digits | the generation: how many earlier values of the key have ended |
  * | 11 hexadecimal digits | the creation time, in milliseconds since 1970 |
  *
- * That list has a limited length, and loses its last entries. So each writer moves the marker to
- * its front again. A key that never had an expiry has no marker.
+ * When that list grows too long, the entries at its end are cut off. So each writer moves the
+ * marker to the front of the list again. A key that never had an expiry has no marker.
  */
 import type { Actor, RequestId } from '../identifiers.ts'
 import { seenWritesMax } from '../limits.ts'
@@ -27,14 +27,16 @@ import { beginningOf, beginningPrefix, isBeginning, type Beginning } from './ove
 import { maximalSiblings, seenOf, type Seen, type StoredRecord } from './record.ts'
 
 /**
- * The dot of the fake entry. An actor is a replica's id (16 hexadecimal digits) and a number (8
- * digits). This actor has the id 0, which no replica has, so no context covers the dot. Its number,
- * 2, only tells it from the other reserved dots, such as `unknownDot`.
+ * A placeholder for an entry of a sibling's superseded writes that has no real dot. A creation
+ * marker is such an entry. So is a write that a client claims to supersede, and that the owner
+ * cannot confirm (`client-dots.ts`).
  *
- * To save space, a collection's change feed leaves out the superseded writes of a sibling that has
- * no conflict, except those with this dot. So the marker still reaches the devices. Owners use the
- * same dot for a write that a client names and that they cannot confirm (`client-dots.ts`), which
- * is where the name comes from.
+ * No context covers this dot. An actor is a replica's id (16 hexadecimal digits) and a number (8
+ * digits), and this actor has the id 0, which no replica has. Its number, 2, only tells it from the
+ * other reserved dots, such as `unknownDot`.
+ *
+ * A collection's change feed saves space by leaving out superseded writes that the record's context
+ * covers anyway. It always sends the entries with this dot, so the marker reaches the devices.
  */
 export const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
 

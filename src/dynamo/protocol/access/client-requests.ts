@@ -16,7 +16,8 @@ import { isMintedBy } from '../../core/versions/client-dots.ts'
 
 /**
  * The control messages by which a client maintains its connections and its view. They count towards
- * no quota, and only `stray-put` needs a grant.
+ * no quota, and do not pass through `isGranted`. Only `stray-put` needs a grant, the one to write
+ * its key, and `rights.ts` checks that itself.
  *
  * A `stray-put` warns an owner that a late duplicate of one of the client's puts may still arrive.
  */

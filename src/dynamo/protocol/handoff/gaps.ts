@@ -13,8 +13,9 @@
  * exceptions.
  *
  * During a ring change there are two rings: the *serving* one, and the *next* one. A *durable* peer
- * is a server, and any other peer is called a *tab*. A *closed tab* is one that is absent, and that
- * this peer has stopped waiting for.
+ * is a server, and any other peer is called a *tab*. A tab may never come back, so waiting for it
+ * could block reads for long. An absent tab is therefore given up as *closed* where a server has
+ * its writes. `gave`, `#skipClosedTabs` and `#awaitedSources` each have one such case.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
@@ -82,9 +83,12 @@ export class Gaps extends Machine<GapsDependencies> {
 
   /**
    * True if this peer may answer as an owner of the partition, which it owns in either ring. A
-   * joining peer may not until it has exchanged views with a member, because its ring may be wrong.
-   * If it has met nobody, its ring even makes it the owner of everything. The exception is a
-   * joining peer that is the only member left in its view, and has no connection.
+   * joining peer may not answer until it has exchanged views with a member, because its ring may be
+   * wrong. If its view has never had another member, that ring even makes it the owner of
+   * everything.
+   *
+   * One joining peer may answer without an exchange: its view lists other members, but they have
+   * all left or been evicted, and it has no connection. So a lone tab can read its own writes.
    */
   isOwner(partition: number): boolean {
     const { routing, neighbourhood, detector, membership } = this.dependencies
@@ -253,8 +257,9 @@ export class Gaps extends Machine<GapsDependencies> {
 
   /**
    * Returns the sources of this peer's own gaps in the partitions that `peer` owns. This peer
-   * cannot pass on what they have not given it, so `peer` must ask them itself. Departed sources
-   * count too, unless an owner has handed the partition over in full.
+   * cannot pass on what they have not given it, so `peer` must ask them itself. Until an owner has
+   * handed a partition over in full, all its sources are named, even those that have left the
+   * cluster. After that, only those that this peer still waits for are named.
    */
   lackedFor(peer: PeerId): readonly PeerId[] {
     const ring = this.dependencies.routing.ring()
@@ -287,10 +292,13 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   /**
-   * Stops waiting for absent tabs in the gaps of a server's restart, since a durable owner has
-   * their writes. Other gaps skip absent tabs only once a server has handed the partition over in
-   * full. That would not work here. After a restart of all servers, each would be waiting for the
-   * same tabs, so none could report a full handover to the others.
+   * Stops waiting for absent tabs in the gaps that a server's restart has opened, since a durable
+   * owner has their writes.
+   *
+   * In other gaps, an absent tab is given up only once a server has handed the partition over in
+   * full. After a restart, that rule could wait for ever. Say that the servers Ada and Ben both
+   * restart, and the tab Cy is absent. Each server waits for Cy, so neither can hand over in full
+   * to the other.
    */
   #skipClosedTabs(): void {
     const { routing, detector } = this.dependencies

@@ -118,7 +118,7 @@ export class FailureDetector extends Machine<FailureDetectorDependencies> {
     const wasReachable = this.isReachable(peer)
     health.connected = false
     this.#checks.delete(peer)
-    // Only the connection may have failed, so the peer is dialled at once.
+    // The suspect may be alive behind a broken connection, so it is probed at once, by a new dial.
     if (health.suspected && this.dependencies.neighbourhood.isDistant(peer)) health.timer.after(0)
     if (wasReachable && !this.isReachable(peer)) this.dependencies.reachabilityChanged(peer, false)
   }
@@ -186,7 +186,10 @@ export class FailureDetector extends Machine<FailureDetectorDependencies> {
     else this.#suspect(peer, health)
   }
 
-  /** Pings a peer, and asks it whether it sees the members in `missed`. */
+  /**
+   * Pings a peer. `missed` are long-absent members that this peer is about to evict, and the reply
+   * says which of them the other peer is still connected to.
+   */
   ping(peer: PeerId, missed: readonly PeerId[] = []): void {
     this.io.send(peer, { type: 'ping', id: this.io.nextId(), timeMs: 0, missed })
   }
@@ -255,6 +258,7 @@ export class FailureDetector extends Machine<FailureDetectorDependencies> {
     if (!health.connected && !this.dependencies.neighbourhood.isDistant(peer)) return
     this.ping(peer)
     health.timer.after(health.probeAfterMs)
+    // A probe needs no dial if the peer is connected, or if a gateway forwards messages to it.
     const isCheap = health.connected || this.dependencies.neighbourhood.isBehindGateway(peer)
     health.probeAfterMs = Math.min(
       health.probeAfterMs * 2,

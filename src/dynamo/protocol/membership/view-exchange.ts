@@ -6,9 +6,10 @@
  * by member. Large views are first compared by branch (`view-branches.ts`), so a few differences
  * among a thousand members cost one kilobyte instead of fifty.
  *
- * A *branch* is a hash bucket of members. A `view-summary` has either `branches`, the digests of
- * one or more buckets, or `entries`, the versions of members. With entries, `covers` says which
- * branches they are from, and is empty for the whole view.
+ * A *branch* is a hash bucket of members. A `view-summary` has either `branches`, a digest for each
+ * bucket, or `entries`, the versions of members. The opening digest is sent as `branches` too, with
+ * the whole view as one bucket. With entries, `covers` says which branches they are from, and is
+ * empty for the whole view.
  */
 import { equalBytes, fromHex } from '../../core/bytes/bytes.ts'
 import type { MemberRecord } from '../../core/members/member-record.ts'
@@ -101,7 +102,10 @@ function covered(view: MembershipView, covers: Uint8Array): readonly MemberRecor
   return view.inBranches(covers.subarray(1), 2 ** (covers[0] ?? 0))
 }
 
-/** Encodes a set of branches: the logarithm of their number, and then a bit for each. */
+/**
+ * Encodes `covers`. The view is divided into `count` branches. The first byte is log2(`count`), and
+ * `bits` follows, in which each covered branch has its bit set.
+ */
 function coverOf(count: number, bits: Uint8Array): Uint8Array {
   const covers = new Uint8Array(1 + bits.length)
   covers[0] = Math.log2(count)

@@ -3,15 +3,18 @@
  * are dialled on demand.
  *
  * In a small cluster every member is a neighbour. With more members than `neighboursMax`, a peer
- * chooses three kinds, and a tab also the servers that relay for it. Co-owners, which share a
- * partition with this peer, exchange data with it all the time. The two adjacent members in the
- * sorted list keep the cluster connected. Pseudo-random members, for which the hash of both peer
- * ids is low, spread gossip in a few hops over a logarithmic number of connections.
+ * chooses these, in this order, until it reaches the limit:
  *
- * The hash is symmetric, so peers with the same view choose each other. If Ada's list is cut off at
- * the limit before Ben, he still has her in his, and keeps the connection open. The hash does not
- * depend on other members, so a join or a leave changes few neighbours. Chord's fingers (Stoica et
- * al. 2001), taken at fixed distances in the list, would change at every peer with each join.
+ * 1. The two adjacent members in the sorted list of members. They keep the cluster connected.
+ * 2. If the peer is a tab, the servers that relay for it.
+ * 3. Pseudo-random members, for which the hash of both peer ids is low. They spread gossip in a few
+ *    hops over a logarithmic number of connections.
+ * 4. Its co-owners, which share a partition with it, and exchange data with it all the time.
+ *
+ * The hash is symmetric, so if Ada picks Ben by it, Ben picks Ada too. The limit may still cut Ben
+ * off her list while she stays on his. He then keeps the connection open. The hash does not depend
+ * on other members, so a join or a leave changes few neighbours. Chord's fingers (Stoica et al.
+ * 2001), taken at fixed distances in the list, would change at every peer with each join.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { relayReservationsMax } from '../../core/limits.ts'

@@ -8,9 +8,9 @@
  * delayed repair could bring her the deleted value. So she ignores a write that the remembered
  * context covers. Any other write is new, and is stored.
  *
- * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is
- * stored and reaped again. A deleted value that arrives later is recognised by the durable record
- * of its delete (`graves.ts`).
+ * This memory is bounded in time and size, and lost at a restart. Once a key is forgotten here, a
+ * tombstone that still arrives is stored and reaped again. A deleted value that still arrives is
+ * recognised by the durable record of its delete (`graves.ts`).
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'

@@ -2,6 +2,10 @@
  * The two ways in which a write changes this peer's row of a key. Both run in the key's queue
  * (`replica.ts`), and enforce the limits on keys, siblings and hints.
  *
+ * The *copy* is this peer's record of the key: its siblings and their context. A *row* stores the
+ * copy with its epoch and with `minted`, the last counter given out. What a write has `seen` is its
+ * writer's causal context.
+ *
  * - `mint`, at the coordinator, gives the write its *dot*: a new event in the vector clock. A dot
  * is an actor and a counter. The actor is this peer's `mintingId` with the copy's *epoch*, a number
  * that is new each time the copy is created (`epoch-lease.ts`). A retry keeps its first dot.
@@ -12,10 +16,6 @@
  *
  * An operation may return `'wait'`, if the graves or a new epoch are not at hand yet. The queue
  * then runs it again.
- *
- * The *copy* is this peer's record of the key: its siblings and their context. A *row* stores the
- * copy with its epoch and with `minted`, the last counter given out. What a write has `seen` is its
- * writer's causal context.
  */
 import { formerDotAmong, isUnderWatermark } from '../../core/versions/lost-dots.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -149,8 +149,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     let newKeys = 0
     const isTrusted = this.dependencies.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
-      // A member's context is trusted. A client's is cut down to what the copy here confirms. In
-      // both, an actor's timestamp that is implausibly high is reset.
+      // A member's context is trusted. A client's is cut down to what the copy here confirms. Each
+      // actor in a context also has a *stamp*, and a full context forgets the actors with the
+      // lowest stamps. A stamp that is too high to be honest would keep its actor there for ever,
+      // so it is reset, whoever has sent it.
       const trusted = isTrusted
         ? write.seen
         : confirmedSeen(from, write.seen, row?.record ?? emptyRecord, this.mintingId)
@@ -488,13 +490,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
    * Finds an earlier attempt of this request in two cases that `writeOf` misses. `writeOf` only
    * looks for the exact request id, among the record's siblings and the writes that they list as
    * superseded.
-   * - The request is an update, whose function has run again and computed another value. The end of
-   *   a request id is a checksum of the value, so the two attempts have different ids.
+   * - The request is an update, whose function has run again and computed another value. A request
+   *   id ends with a checksum of the value. So a retry repeats the whole id only if its value is
+   *   the same, and these two attempts share only the start of their ids.
    * - The attempt was overwritten, and the record no longer lists it. The table `superseded`, which
    *   has the recently overwritten writes in memory, may still know it.
    *
-   * An attempt whose dot the record's context does not cover has failed, and does not count. The
-   * result has no `current`, which would be the sibling that holds the write or has replaced it.
+   * An attempt whose dot the record's context does not cover has failed, and does not count. Unlike
+   * `writeOf`, this gives only the attempt's dot. It leaves out `current`, the sibling that now
+   * holds the write or has replaced it.
    */
   #earlierAttempt(
     { context, siblings }: StoredRecord,

@@ -25,10 +25,14 @@ import type { DiskWait } from '../replica/disk-wait.ts'
 
 const backloggedMs = 500
 /**
- * A server is *recovering* for `recovering` milliseconds after its backlog has exceeded a timeout.
- * It begins that time in the state *overloaded*, and leaves that state once it has refused (*shed*)
- * no write for `overloaded` milliseconds. A further refusal while it is still recovering makes it
- * overloaded again.
+ * How long the server remembers an overload. When its backlog exceeds a timeout, it becomes
+ * *overloaded*. That state ends once it has refused (*shed*) no write for `overloaded`
+ * milliseconds.
+ *
+ * The load may come back, so the server also counts as *recovering* for `recovering` milliseconds
+ * from when the timeout was exceeded. That is a flag beside the three states, and no fourth state.
+ * While it is set, any further refusal makes the server overloaded again, and handoff gives way to
+ * requests.
  */
 const durationMs = { overloaded: 5000, recovering: 30_000 } as const
 /**
@@ -117,7 +121,8 @@ export class LoadShedding extends Machine<{
   /**
    * While requests wait for the disk, a server stores one batch of handoff or repair at a time, and
    * then rests. Any other batch gets no reply, so its sender pauses and offers it again. It gets no
-   * refusal, because its sender would report repeated refusals as a full disk.
+   * refusal, because its sender would report repeated refusals as a full disk. A server that is
+   * still joining the ring takes every batch.
    */
   *handoff(store: Task): Task {
     const { routing } = this.dependencies

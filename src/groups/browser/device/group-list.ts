@@ -15,7 +15,8 @@ import type { GroupRecord, GroupRecords } from './group-records.ts'
 import { storedProgress, type Progress } from './stored-group.ts'
 
 /**
- * The message that tabs broadcast. Without `cluster`, only records have changed. With `cluster` and
+ * The message that tabs broadcast. `cluster` names the group whose progress has changed, by the
+ * cluster name in its link. Without `cluster`, only records have changed. With `cluster` and
  * without `progress`, the receiver reads the progress from that group's database.
  */
 interface Change {

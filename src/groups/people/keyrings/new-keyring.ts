@@ -10,8 +10,12 @@
  * 1. The person's record drops all old keyrings, and notes the remaining work in `unfinishedMove`.
  * 2. Each group gets its new keys (`finishMove`).
  *
- * A new key must never reach an old keyring. So the writes have this order, each sync first
- * finishes a move, and a sync that a move overtakes fails (`mustHold`, `mustNotHaveMoved`).
+ * A device *syncs* by merging its groups and keys with a keyring, and writing the result there. A
+ * new key must never reach an old keyring in that way, because the thief would read it. So the old
+ * keyrings are dropped before any new key exists. If another tab moves while a sync with an old
+ * keyring is under way, that sync fails (`mustHold`, `mustNotHaveMoved`).
+ *
+ * A crash can come between the two writes, so each sync begins by calling `finishMove`.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
@@ -163,9 +167,12 @@ function atLinkOf(entry: KeyringGroup, group: KnownGroup): KnownGroup {
 }
 
 /**
- * True if this device's link is newer than the entry's: its roster replaces the entry's link, and
- * the owner of the entry's link has signed that roster. For a viewer any signer will do, since she
- * has no edits to give away, and her storage cannot move back.
+ * True if this device's link is newer than the entry's: the roster that this device has followed
+ * says that it replaces the entry's link. The thief could write such a roster too, to receive this
+ * device's edits. So the owner of the entry's link must have signed it.
+ *
+ * Any signer will do if this device's link is read-only. A viewer makes no edits that the thief
+ * could receive, and her storage cannot move back to an earlier link.
  */
 function hasFollowedFrom(group: KnownGroup, { invite }: KeyringGroup): boolean {
   const isTrusted = membershipOf(group).link.signer === invite.roster || isReadOnly(group.invite)

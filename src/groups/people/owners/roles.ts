@@ -25,7 +25,8 @@ export function removing(person: string): Decide {
     // In format 1, nobody signs the claim that two keys are one person. So Cy can claim that her
     // key is another key of Ada's. `removed` is then Ada's own id, and the filter below keeps
     // `self` so that Ada does not remove herself. Cy still loses access. The plan lists only main
-    // ids, and Cy's key has stopped being one, so the plan gives that key no new link.
+    // ids, and by her own claim Cy's key is no longer a main id. So the plan gives that key no new
+    // link.
     const removed = directory.mainIdOf(person)
     if (plan.format === 1 && person === self)
       throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')
@@ -57,8 +58,8 @@ export function settingRole(person: string, role: Role): Decide {
         'An owner cannot make herself a viewer. Ask another owner to do that.'
       )
     // Giving Ben the role that he has changes nothing, unless he may have claimed an open
-    // invitation to a higher role. An owner's next visit would promote him, so this decision must
-    // overrule it.
+    // invitation to a higher role. An owner's next visit would then promote him. So in that case a
+    // new plan is made all the same, to overrule the invitation.
     const mayBePromoted = invitationEntriesIn(rosterOf(context.group)).some(
       entry => isOpen(entry) && roleRanks[entry.role] > roleRanks[role]
     )

@@ -6,7 +6,7 @@
  * 1. Download the old link's mailbox. It may have the first write of a newcomer, who would
  *    otherwise be left out, or the last edit of a lost phone.
  * 2. Commit a *roster*, the signed announcement of the new link, by a compare-and-swap at a relay.
- *    Nothing changes before the commit, or is undone after it.
+ *    A failure before the commit leaves the group as it was. After the commit, the change is final.
  * 3. Move to the new link, as every member does, and clean up (`../rosters/link-cleanup.ts`).
  *
  * Who stays is up to a *decision* (`roles.ts`), which builds on the roster and on the *cards*, the

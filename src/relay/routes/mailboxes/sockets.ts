@@ -129,7 +129,7 @@ export class MailboxSockets {
   }
 
   #send(socket: HostSocket, text: string): void {
-    // Once all sockets together are over their limit, a socket may have no backlog at all.
+    // Once all sockets together are over their limit, any socket with unsent bytes is refused.
     const allowedBytes = this.#queuedBytes > queuedBytesMax.all ? 0 : queuedBytesMax.socket
     if (socket.bufferedBytes > allowedBytes)
       throw httpRefusal('slow', 'This member reads too slowly what the relay sends.')

@@ -7,14 +7,15 @@
  * calls are served. Not all lateness is of that kind. In these cases, for example, nothing is
  * shed, and every call keeps its whole timeout:
  *
- * | the calls are late because of | why that is no lasting overload                                |
- * | ----------------------------- | -------------------------------------------------------------- |
- * | a batch that was too large    | The rest of it fails at one moment.                            |
- * | a cluster that has stalled    | It serves nothing, and may serve all at once when it goes on.  |
- * | an import with 200 workers    | It does not grow. Quick errors would only use up its retries.  |
+ * | the calls are late because of | why that is no lasting overload                               |
+ * | ----------------------------- | ------------------------------------------------------------- |
+ * | a batch that was too large    | The rest of it fails at one moment.                           |
+ * | a cluster that has stalled    | It serves nothing, and may serve all at once when it goes on. |
+ * | an import with 200 workers    | Its open calls stay at 200. Quick errors would waste retries. |
  *
- * Even in a lasting overload, the queue keeps about as much work as it can serve in time. Otherwise
- * the retries of the refused calls could keep the shedding going after the load has fallen.
+ * Even in a lasting overload, only the excess is shed, and the queue keeps about as much work as it
+ * can serve in time. A shorter queue would also refuse calls that it could have served. Their
+ * callers would retry, and those retries could keep the shedding going after the load has fallen.
  */
 
 /**

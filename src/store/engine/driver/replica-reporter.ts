@@ -68,6 +68,8 @@ export function replicaReporter(
       case 'repair-sent':
         metrics.count('repair.sent')
         return events.emit('repair:sent', { target: event.target, key: event.key.slice() })
+      // After a long absence, this peer keeps an old copy that may be the last one, and discards
+      // one that it takes to have been deleted meanwhile.
       case 'key-kept':
         return metrics.count('absence.kept-keys')
       case 'key-discarded':

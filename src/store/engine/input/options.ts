@@ -59,7 +59,10 @@ export interface CheckedPeerOptions {
   readonly isReadOnly: boolean
   readonly authorities: readonly PeerId[]
   readonly ticket: string | TicketSource | undefined
-  /** True if the cluster has neither a secret nor an authority, and is not open. */
+  /**
+   * True if the cluster has neither a secret nor an authority, and is not open. Nothing would keep
+   * a stranger out, so the peer may use only addresses of this machine.
+   */
   readonly isLocalOnly: boolean
   readonly join: readonly string[]
   readonly relays: readonly string[]
@@ -137,8 +140,8 @@ export const PEER_OPTIONS = [
 const silent: Logger = { debug: () => undefined, info: () => undefined, warn: () => undefined }
 
 /**
- * Checks the options of a peer. Parsing addresses takes libp2p, so only the engine gives
- * `checkAddresses` ({@link addressCheck}).
+ * Checks the options of a peer. Only libp2p can parse addresses, and it is loaded with the engine.
+ * So only the engine passes `checkAddresses` ({@link addressCheck}).
  *
  * @throws `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR` (when no
  * `join` address is usable): the code of the first problem, with all problems in message and

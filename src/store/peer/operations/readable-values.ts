@@ -36,7 +36,8 @@ export type ReadableValue =
  * Says what the `values` of a key hold, without knowing a collection's type. Use it in tools that
  * show any key. The siblings of a data type are merged into one `entry`, which comes first; other
  * values stay one each. A counter, set or map that holds nothing is left out of an entry, or is
- * `null`. A delete, which a refused write has as `undefined`, is left out too. It never throws.
+ * `null`. A delete is left out too. Among the values of a refused write, a delete is `undefined`.
+ * It never throws.
  *
  * @example for (const { kind, value } of readableValues((await peer.get(['items', 'milk'])).values)) console.log(kind, value)
  */

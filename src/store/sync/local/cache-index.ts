@@ -7,18 +7,19 @@
  * is cached without a gap, and is indexed like a copy. A *cursor* is the position up to which the
  * list's change feed has been applied. Each cursor has a span mark of its own, the *cursor mark*.
  *
- * Copies are evicted in this order:
+ * Copies are evicted in three steps:
  *
  * 1. *Cold* copies: deletes, and this device's acknowledged writes that nobody has read.
- * 2. The least recently used. The items of a list with a cursor are skipped here. Their age says
- *    nothing, because a feed never touches an unchanged item. The list's cursor mark stands for
- *    them: when that mark is the oldest copy, the cache evicts the whole list with it.
- * 3. What is watched, beginning with the largest list.
+ * 2. The least recently used. This step skips and *pins* a copy whose key is watched, or whose list
+ *    is watched, is kept offline, or has a cursor. The name of that key or list is the copy's
+ *    *need*.
+ * 3. The pinned copies, beginning with the largest list. But the items of an *offline list*, one
+ *    that the app has named in `keepOffline`, are never evicted.
  *
- * The items of an *offline list*, one that the app has named in `keepOffline`, are never evicted.
- *
- * A copy that step 2 skips is *pinned*. Its *need* is the name of the key or list for whose sake it
- * was skipped: a watched key, or a list that is watched, is kept offline, or has a cursor.
+ * A list with a cursor is pinned because the age of its items says nothing. Ada may follow the list
+ * every day, but its feed never touches an unchanged item, so that item looks unused. Such a list
+ * ages by its cursor mark instead, which the cursor does not pin. When step 2 reaches that mark,
+ * the cache evicts the whole list.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'

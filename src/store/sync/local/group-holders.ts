@@ -36,7 +36,7 @@ export class GroupHolders implements Holders {
   /**
    * True if the outbox must hold a write until a server has it. A write that this peer has
    * coordinated stays in its replica for good, so it need not fill the outbox while the server is
-   * away. Another peer coordinates its writes only while this one is leaving.
+   * away. This peer coordinates all its own writes, except while it is leaving.
    */
   needsOutbox(coordinator: PeerId | undefined): boolean {
     return coordinator !== this.#peer.self
