@@ -40,7 +40,9 @@ export class Overlay {
   }
 
   /**
-   * `dot` names this tab's write. If the feed has brought that already, the stored rows are right.
+   * Marks an entry to be read again. `dot` names this tab's write. No mark is needed if the feed
+   * has brought that write already, and the entry is not in the overlay. Queries then use its
+   * stored rows, which have the write.
    */
   markStale(id: string, dot?: string): void {
     const isReported = dot !== undefined && this.#reportedDots.get(id)?.includes(dot) === true
@@ -64,6 +66,7 @@ export class Overlay {
     const shown = this.entries.get(id)
     if (!this.#hasFeedCaughtUp(entry)) {
       // The device may show a merge of this report and its own edit, so the entry is read again.
+      // The mark keeps its dot, but is a new object, so that a read under way notices it.
       this.stale.set(id, { ...this.stale.get(id) })
       return
     }

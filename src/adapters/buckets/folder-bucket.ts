@@ -33,11 +33,12 @@ const listingsMax = 5
 const threads = new Semaphore(2)
 /**
  * Each call gets this much extra time. A disk may have to spin up, and an early retry would only
- * block the second thread.
+ * wait for the same disk, on the other of the two `threads`.
  */
 const extraMs = 8000
 const transientCodes = /^E(IO|AGAIN|BUSY|INTR|STALE|TIMEDOUT|CONNRESET|HOSTDOWN)$/
 
+/** `remedies` has the advice for error messages, which differs between a backup and a relay. */
 export function folderBucket(root: string, remedies: Remedies): Bucket {
   const calls = new BucketCalls(threads)
   /**
@@ -87,6 +88,8 @@ export function folderBucket(root: string, remedies: Remedies): Bucket {
           signal.throwIfAborted()
           progressed()
         }
+        // A write first makes a temporary file, a *draft*. This clears away those that were left
+        // over.
         await deleteOldDrafts(root)
       }),
     folders: async prefix => {
@@ -125,6 +128,7 @@ async function objectsIn(
     // the new one, so it starts again.
     if (found === undefined && attempt < listingsMax)
       return objectsIn(root, prefix, progressed, attempt + 1)
+    // An empty file is listed as unreadable, because a restore cannot use it.
     if (found?.isFile() === true)
       objects.push({ name, storedAtMs: found.mtimeMs, isUnreadable: found.size === 0 })
   }

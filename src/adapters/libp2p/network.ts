@@ -14,7 +14,8 @@
  * no member, and which also introduces peers to each other (the option `relays`).
  *
  * A peer's *reach* says how well it is connected, and an *obstacle* why it is not. As the port
- * allows, a message may be lost. None is ever invented, changed or merged.
+ * allows, a message may be lost. But each message that arrives is exactly one message that was
+ * sent.
  *
  * The store above passes its `handlers` to `start`. They decide who is admitted, and get the
  * messages. A *cut* is a time in which this peer is offline on purpose. `hasForeignBytes` detects a
@@ -122,7 +123,10 @@ export interface Libp2pNetwork extends Network {
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
   relays(): readonly RelayStatus[]
-  /** True while a relay lists more peers than this one is connected to, or has yet to answer. */
+  /**
+   * True if a relay may soon introduce another peer: it lists more peers than this one is connected
+   * to, or the first attempt to reach it has not ended.
+   */
   mayBeIntroduced(): boolean
   /** Ends all penalties and backoffs. */
   redial(): void
@@ -384,6 +388,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
    */
   async #probeDuplicate(addresses: readonly string[]): Promise<void> {
     try {
+      // `undefined` expects no particular peer, and the reach `'not'` says that there is no
+      // connection yet, so that every address is tried.
       await this.#dialler.dial(undefined, addresses, 'not', new AbortController().signal)
     } catch (error) {
       if (error instanceof StoreError && error.code === 'ERR_DUPLICATE_IDENTITY')
@@ -421,6 +427,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #isFull(): boolean {
     if (this.#connectionCount >= this.#connectionsMax) return true
     if ((this.#rendezvous?.peerCount ?? 0) < this.#connectionsMax) return false
+    // Connections to distant peers are temporary, so they do not count here.
     const standing = this.#sessionTable
       .currents()
       .filter(({ peer }) => this.#handlers?.distant(peer) === undefined)
@@ -717,6 +724,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       connectionsMax: this.#connectionsMax,
       addresses: peer =>
         this.#handlers?.distant(peer)?.concat(this.#rendezvous?.addressesOf(peer) ?? []),
+      // The connection to such a peer stays open even when it is idle.
       isKept: peer => this.#mesh?.isRelay(peer) === true || this.#isMeshed(peer),
       unreachable: peer => this.#handlers?.unreachable(peer)
     })
@@ -735,6 +743,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         this.#handlers?.isClient !== true &&
         (this.#handlers?.edgeAddresses?.(peer).length ?? 0) > 0,
       isLocal: () => this.#hasPrivateJoinAddress,
+      // True for a client that has been connected before, which the dialler may keep waiting.
       isReturning: () => this.#sessionsSeen > 0 && this.#handlers?.isClient === true,
       canWait: () => this.#handlers?.canWait?.() === true,
       isRendezvous: relay => this.#rendezvous?.isRelay(relay) === true,

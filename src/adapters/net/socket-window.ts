@@ -16,11 +16,16 @@
  */
 import { chunkBytesMax, cutBytes } from '../../relay-formats/rendezvous.ts'
 
-/** The first window is about that of TCP, so a fast link starts no slower for it. */
+/**
+ * `first` is about as large as TCP's initial window, so it does not slow the start of a fast link.
+ */
 const windowBytes = { min: 4 * cutBytes, first: 16 * cutBytes, max: 4096 * cutBytes } as const
 /** The queueing delay that the window allows beside two round trips. */
 const queueMs = 250
-/** After a pause this long a large window starts anew, because the link may have changed. */
+/**
+ * After a pause this long a large window goes back to its first size, because the link may have
+ * changed.
+ */
 const restartMs = 2000
 /** How long a base round trip is trusted while it keeps the window at its smallest. */
 const baseLastsMs = 10_000
@@ -30,6 +35,7 @@ const baseLastsMs = 10_000
  */
 const pingsMax = 4096
 
+/** A ping in flight, with the time and the socket's two byte counts when it was sent. */
 interface Ping {
   readonly atMs: number
   readonly writtenBytes: number
@@ -119,8 +125,10 @@ export class SocketWindow {
     if (this.#limitedMs < ping.atMs) return
     const targetMs = 2 * this.#baseRoundTrip.tookMs + queueMs
     const fittingBytes = ((ping.writtenBytes - ping.acknowledgedBytes) / tookMs) * targetMs
-    // Past the target delay, the window shrinks to what the link delivers in that delay. Otherwise
-    // it grows, at most threefold in a round trip.
+    // If the pong took longer than the target delay, the window shrinks to `fittingBytes`, which is
+    // what the link delivers in that delay. Otherwise the window grows by up to two bytes for each
+    // newly acknowledged byte, and so at most threefold in a round trip. It grows less as the delay
+    // nears the target.
     const bytes =
       tookMs > targetMs
         ? Math.min(fittingBytes, this.#bytes)

@@ -4,9 +4,10 @@
  * the form `SENDER:ID`.
  *
  * An action takes its claims while the app's `decide` runs. Only afterwards do the back ends agree
- * on its *decision*, which accepts or refuses it. So a holder counts only if it was accepted, and
- * its decision lists the claim. Decisions expire, so the claims of an accepted action are also
- * written to a key without an expiry.
+ * on its *decision*, which accepts or refuses it. An accepting decision lists the claims that the
+ * action has won. So a holder counts only if it was accepted, and this claim is in that list.
+ * Decisions expire, so the claims of an accepted action are also written to a key without an
+ * expiry.
  *
  * A later action, such as a cancellation, can *release* a claim. That writes a further key without
  * an expiry, which says that this holder has lost this claim. Emptying the register would not do.
@@ -70,7 +71,8 @@ export class Claims {
   }
 
   async #take(claim: string, action: string): Promise<boolean> {
-    // A holder that turns out to have lost the claim is replaced in the next pass.
+    // The first pass takes the register only if it is empty. If it names a holder that turns out to
+    // have lost the claim, the next pass replaces exactly that holder.
     let staleHolder: string | undefined
     const takeIfFree = (old: string | undefined): string =>
       old === staleHolder ? action : (old ?? action)
@@ -111,7 +113,8 @@ export class Claims {
   }
 
   /**
-   * Frees the rights to release that an abandoned action holds, so that a later action can take
+   * Frees the rights to release that an action holds. Call it when the action is *abandoned*: it
+   * was accepted, but will never be completed, and so never use them. A later action can then take
    * them.
    */
   async giveUpRights(action: string, claims: readonly string[]): Promise<void> {
@@ -126,8 +129,9 @@ export class Claims {
     const { peer, environment, signal } = this.#dependencies
     const options = { ...majorityOf(peer).read, signal }
     if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
-    // The loop below waits until the holder's claims are stored by `keep`, which settles the
-    // question, or until the holder has an answer for its device, or until the timeout.
+    // The loop below waits for the holder to be decided. If `keep` has stored the holder's claims,
+    // they settle the question. An answer for the holder's device only shows that it has been
+    // decided, so its decision is read below. The same happens after the timeout.
     const at = holder.lastIndexOf(':')
     const sender = holder.slice(0, at)
     const id = holder.slice(at + 1)

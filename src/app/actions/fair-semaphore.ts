@@ -31,7 +31,8 @@ export class FairSemaphore {
   readonly #heldByName = new Counts<string>()
   readonly #globalPermits = new Set<Permit>()
   /**
-   * The waiting calls, by action name and then by user. Whichever has waited longest comes first.
+   * The waiting calls, by action name and then by user. A name or a user that gets a permit moves
+   * to the end of its map, which makes the round-robin.
    */
   readonly #waiting = new Map<string, Map<string, (() => void)[]>>()
 

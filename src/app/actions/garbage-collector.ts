@@ -65,9 +65,9 @@ const writesAtOnce = 8
  *
  * Say that Ada's action is refused, and the servers are then restored from a backup that is older
  * than the action. Her device has retained the write that put the action into her inbox, and sends
- * it again, so she gets the action and its input back. If stubs had superseded that write, her
- * device would no longer retain it, and the input would be lost. So an inbox with a refused action
- * gets no stubs within this time.
+ * it again, so she gets the action and its input back. But a device stops retaining a write once
+ * another write has superseded it, as the stubs would. The restore would then lose the input for
+ * good. So an inbox with a refused action gets no stubs within this time.
  */
 const retainedMs = tombstoneGraceMsDefault / 2
 
@@ -167,6 +167,7 @@ export class GarbageCollector {
     const { sender, changedMs } = cleanup
     let retryMs: number | undefined
     try {
+      // A cleanup needs a permit, as an action does. `''` takes the place of the action's name.
       await this.#dependencies.semaphore.run(sender.user, '', async () => {
         retryMs = await this.#collect(cleanup)
       })
@@ -212,7 +213,8 @@ export class GarbageCollector {
     const expiresAt = recordExpiry(this.#dependencies.environment, inbox?.writtenMs ?? 0)
     await inBatches(seen, async id => {
       const entry = read.get(id)
-      // A stored answer that has its expiry already needs no write.
+      // A stored answer that has its expiry already needs no write. The rewrite also drops `moved`,
+      // because the device no longer shows the action.
       const known = written.get(id) ?? (entry && !expires(entry) ? answerIn(entry) : undefined)
       if (known !== undefined)
         await this.#rewrite(sender, id, known, { ...known.answer, moved: undefined }, expiresAt)
@@ -241,8 +243,10 @@ export class GarbageCollector {
       !mustKeepRefusals &&
       fitInInbox(answered.flatMap(({ moved }) => moved ?? []))
     await inBatches(answered, async ({ id, known, moved, isMoving, isExpiring }) => {
-      // An answer that is still in an inbox must not expire. It has an expiry if a back end of
-      // 0.3.0 wrote it, or if a merge has brought its action back.
+      // An answer is rewritten for either of two reasons. Its action is about to become a stub, and
+      // the refused input must move into it. Or it has an expiry, which it must not have while its
+      // action is in the inbox. That happens if a back end of 0.3.0 wrote it, or if a merge has
+      // brought its action back.
       if (!isExpiring && !(mayCompact && isMoving)) return
       const answer = mayCompact ? { ...known.answer, moved } : known.answer
       await this.#rewrite(sender, id, known, answer, Infinity)

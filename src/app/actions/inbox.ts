@@ -42,12 +42,15 @@ export class Inbox {
   readonly live: Live<LiveEntry<List>>
   readonly earlierWork: EarlierWork
   readonly #entries: CodecCollection<List>
-  /** The same entry, opened with the codec for writes that only remove actions. */
+  /**
+   * The same entry, opened with the codec for writes that only remove actions. That codec marks
+   * them, so that a server with a nearly full disk still takes them.
+   */
   readonly #removals: CodecCollection<List>
   readonly #sender: string
   readonly #sync: Live<SyncState>
   readonly #signal: AbortSignal
-  /** The batch of actions that share the next write, because each write has the whole entry. */
+  /** The batch that `add` appends to. `stored` resolves to the inbox that was written with it. */
   #nextBatch: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
   #lastFlush: Promise<unknown> = Promise.resolve()
 
@@ -148,8 +151,8 @@ export class Inbox {
    * (`optionsFor`).
    *
    * The write also removes `waitsFor` from the actions that have reached the server. Say that Ada's
-   * first action waited for a photo, and both were sent. She then adds a video. If that action
-   * still named `'file'`, each further write of the inbox would wait for the video.
+   * first action waited for a photo, and both were sent. She then adds a video. If her first action
+   * still waited for `'file'`, each further write of the inbox would wait for the video.
    */
   async #change(added: List, change: (list: List) => List, entries = this.#entries): Promise<void> {
     const sent = new Set(
@@ -190,11 +193,13 @@ function withActions(list: List, additions: readonly Addition[]): List {
   let isChanged = false
   let bytes = anyJson.encode(list).length
   for (const { action, replaces } of additions) {
+    // `order` is the action's place among the device's actions, so it must exceed the last one's.
     const order = Math.max(action.order, (longer.at(-1)?.order ?? 0) + 1)
     const replacedAt = replaces === undefined ? -1 : longer.findIndex(({ id }) => id === replaces)
     const replaced = longer[replacedAt]
     // Another tab has already retried or dismissed the refused action.
     if (replaces !== undefined && replaced === undefined) continue
+    // A retry lists the ids of the refused actions that it tries again, the latest last.
     const retries = replaces && [...(replaced?.retries ?? []), replaces].slice(-retriesMax)
     const added = { ...action, ...(retries && { retries }) }
     bytes += anyJson.encode(added).length

@@ -2,8 +2,8 @@
  * Durable execution for one *run* of a function that the app has defined: an action's `apply`, a
  * job or a hook. After a failure or a crash, such a function is run again from its start, perhaps
  * by another back end. So the app wraps each side effect, such as sending a mail, in a *step*. A
- * step stores its result in a *record*, and a later run replays that record instead of running the
- * step again.
+ * step stores its result under a key of its own. That stored text is called its *record* here, and
+ * a later run replays that record instead of running the step again.
  *
  * The app calls `step`, `update`, `once` and `startJob`. Each derives a request id that is the same
  * in every run (`#optionsOf`), and `#runOrReplay` keeps the records under those ids.
@@ -34,9 +34,12 @@ export interface StepsOptions {
   /** True if an earlier attempt may have run some of the steps. */
   readonly isRepeated: boolean
   readonly expiresAt: number
-  /** The results of ended steps whose records an earlier run here could not write, by key. */
+  /** By key: the records of ended steps that an earlier run in this process has failed to write. */
   readonly unrecorded: Map<string, string>
-  /** By key: the results that could be recorded only in part. Retries in this process use them. */
+  /**
+   * By key: the results that their records do not hold in full, for example because they are too
+   * large. A retry in this process uses them in place of the records.
+   */
   readonly results: Map<string, CachedResult>
   /**
    * Collects the keys of the large records. The caller empties those once the action has its
@@ -78,9 +81,10 @@ export class Steps {
    * counts as a change, unless the app has marked it as read-only.
    *
    * `once` only hands out a request id, with which the app makes a write itself. This class never
-   * learns the outcome of that write, and so counts it as a change. But if no step has failed, the
-   * error came from the app's own code, perhaps from that very write. In that case one call of
-   * `once` is assumed to have written nothing.
+   * learns the outcome of that write, and so counts it as a change. There is one exception. If no
+   * step has failed, the run's error came from the app's own code, and may be the failure of such a
+   * write. So one call of `once` is then not counted. For example, a run whose only write uses
+   * `once`, and is rejected, is not partly done.
    */
   get isPartlyDone(): boolean {
     const { completed, failed } = this.tasks.outcomes

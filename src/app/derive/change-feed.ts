@@ -21,9 +21,8 @@ import { hasCode, type Lifetime } from './lifetime.ts'
 export interface Consumer<Value> {
   handle(page: CollectionChanges<Value>): Promise<void> | void
   /**
-   * If a consumer has this method, a feed without a usable cursor skips to the present and calls
-   * it, so that new changes do not wait behind the whole list. The consumer must then scan the
-   * list.
+   * A consumer that has this method chooses to skip. It is called once the feed is at the present,
+   * and the consumer must then scan the list. `reason` is `'new'` if the feed had no cursor.
    */
   skipped?(reason: 'new' | 'reset'): void
 }
@@ -61,7 +60,10 @@ export class ChangeFeed<Value> {
     lifetime.spawn(() => this.#follow())
   }
 
-  /** Asks an owner again. When the feed is next current, it has handled all earlier writes. */
+  /**
+   * Opens the feed again, so that an owner of the list is asked for its latest changes. When the
+   * feed is next current, it has handled all earlier writes.
+   */
   refresh(): void {
     if (this.#isClosed) return
     this.isCurrent = false
@@ -133,6 +135,7 @@ export class ChangeFeed<Value> {
    * restart would never see the skipped changes.
    */
   #advance({ cursor, isCurrent }: CollectionChanges<Value>): void {
+    // During a skip, the old cursor stays until the first current page.
     if (this.#mustSkipToNow && !isCurrent) return
     const reason = this.cursor === undefined ? 'new' : 'reset'
     this.cursor = cursor

@@ -66,7 +66,7 @@ export const inboxList = (scope: string): string => `${actionsName}:${scope}`
 export const answersList = (sender: string): string => `${actionsName}:${answersScope}:${sender}`
 /** `action` is `sender:id`, which is unique in the cluster. */
 export const decisionKey = (action: string): string => `${actionsName}:decision:${action}`
-/** Holds the names of the claims that an accepted action has won, without an expiry. */
+/** Holds the names of the claims that an accepted action has won. This key never expires. */
 export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${action}`
 /**
  * Records that an action has given up a claim. `claimHash` stands for the claim's name, which would
@@ -74,7 +74,10 @@ export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${
  */
 export const releaseKey = (action: string, claimHash: string): string =>
   `${actionsName}:released:${action}:${claimHash}`
-/** A back end writes a marker here while it decides. Markers that are left over count crashes. */
+/**
+ * A back end writes a marker here while it decides the action. A crash leaves the marker behind, so
+ * the markers tell how often deciding this action has not come to an end.
+ */
 export const crashMarkersKey = (action: string): string => `${actionsName}:deciding:${action}`
 export const stepKey = (action: string, stepHash: string): string =>
   `${actionsName}:step:${action}:${stepHash}`

@@ -24,8 +24,9 @@ import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from '.
 export interface TeamState {
   readonly format: 1
   /**
-   * Rises with each change, at least to the current time in milliseconds. So after a restore, the
-   * next change exceeds every version that the backup has.
+   * Rises with each change, at least to the current time in milliseconds. A plain counter would not
+   * do. A restore may bring back a state that is older than the team's rows, and the higher version
+   * of a row wins. As a time, the next version exceeds those of all restored rows.
    */
   readonly version: number
   readonly name: string
@@ -40,7 +41,10 @@ export interface TeamState {
   readonly barred: readonly Ban[]
   /** The ids of the last requests, so that one which is repeated after a crash counts once. */
   readonly requests: readonly string[]
-  /** The hashes of the members who are being erased, which takes seconds. Absent if there are none. */
+  /**
+   * The hashes of the members whose erasure is prepared and not yet complete, which usually lasts
+   * seconds. It is absent if there are none.
+   */
   readonly leaving?: readonly string[] | undefined
   readonly isDeleted?: true
   /**
@@ -128,6 +132,8 @@ export function outcomeOf(
   const isOwnChoice = ['found', 'join', 'remove'].includes(change.type) && users[0] === by
   if (!mayManage(rules, rolesBefore, by) && !isOwnChoice) return { refusal: 'not an admin' }
   const removesNonMember = change.type === 'remove' && !rolesBefore.has(change.user)
+  // A non-member who leaves changes nothing. An admin's removal of a non-member goes on, because it
+  // still bans that user (`withBans`).
   if (removesNonMember && isOwnChoice) return { state, users: [] }
 
   const version = Math.max(state.version + 1, Math.floor(nowMs))
@@ -204,8 +210,9 @@ function withChange(
 }
 
 /**
- * Returns the invitation by which a guest may join. A ban shuts her out of the invitations that are
- * older than the ban. A guest without a ban has `barredAt` 0, which no invitation precedes.
+ * Returns the invitation by which a guest may join. Invitations and bans both have the version of
+ * the state at which they were made. A ban shuts her out of the invitations with a lower version.
+ * For a guest without a ban, `barredAt` is 0, so none is lower.
  */
 function invitationFor(
   { invitations, barred }: TeamState,
@@ -248,6 +255,8 @@ function breaksErasure(
     members.filter(([, role]) => rules.adminRoles.has(role))
   const keepsAdmin = (state: TeamState): boolean =>
     adminsOf(state).some(([user]) => state.leaving?.includes(hashOf(user)) !== true)
+  // A *staying* admin is one who is not being erased. A team with a single admin is exempt: her
+  // erasure is allowed, and gives the team a successor.
   const losesLastStayingAdmin =
     adminsOf(before).length > 1 && keepsAdmin(before) && !keepsAdmin(after)
   if (losesLastStayingAdmin) return true
@@ -395,12 +404,13 @@ export function afterRestore(state: TeamState, restoredMs: number): TeamState {
 }
 
 /**
- * Brings a team state up to date with the team's list. A backup is no snapshot of one moment, so a
- * restore may bring back a state in which Ben is a member, and a later list from which he is
- * removed. The old state must not make him a member again. Rows are written only from agreed
- * states, so a row with a higher version than the state proves such a restore, and the state takes
- * that row in. Newer rows have one other source: `dynamesh undo` writes them to bring a deleted
- * team back.
+ * Brings a team state up to date with `rows`, the team's list. That has a row for each member, and
+ * a row `about` with the team's name. Each row has the version of the state that it was written
+ * from. A backup is no snapshot of one moment, so a restore may bring back a state in which Ben is
+ * a member, and a later list from which he is removed. The old state must not make him a member
+ * again. Rows are written only from agreed states, so a row with a higher version than the state
+ * proves such a restore, and the state takes that row in. Newer rows have one other source:
+ * `dynamesh undo` writes them to bring a deleted team back.
  */
 export function caughtUp(
   state: TeamState,

@@ -37,10 +37,10 @@ export const growthOf = ({ key, before, after }: CheckedWrite): number =>
   entryCost(key, valuesOf(after)) - entryCost(key, valuesOf(before))
 
 /**
- * Returns the account of a list, a key or a group of files of this name. The id of a team that a
- * page has created contains its founder's hash, and such a team is charged to the founder until
- * `isTeam` says that a server knows it. Any other id was chosen by a back end, and is charged to
- * its team at once.
+ * Returns the account of a list, a key or a group of files of this name. A team's data is usually
+ * charged to that team. The exception is a team that a page has created, whose id contains its
+ * founder's hash. It is charged to the founder until `isTeam` says that a server knows it. An id
+ * that a back end has chosen has no such hash.
  */
 export function accountOf(
   rules: CheckedRules,
@@ -54,10 +54,11 @@ export function accountOf(
   if (!rules.teamCollections.has(collection)) return undefined
   const team = teamOfName(name)
   // A team id that a page has made begins with 19 digits of its founder's hash. Up to 7 digits of
-  // her *generation* follow, a number that changes to end her right to write under the earlier ids
-  // (`../model/ids.ts`). Then comes the backslash that escapes the id's colon. All digits are in
-  // base 36.
+  // her *generation* follow. That is an epoch number: she may write under the ids of her present
+  // generation, and a new generation revokes that right (`../model/ids.ts`). Then comes the
+  // backslash that escapes the id's colon. All digits are in base 36.
   const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(scope)?.[1]
+  // A name with a founder's prefix is charged to her even if the rest is no valid id of a team.
   if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`
   return team === undefined ? undefined : `team:${team}`
 }

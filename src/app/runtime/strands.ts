@@ -29,7 +29,10 @@ export interface StrandsDependencies {
   readonly atOnce: number
   readonly groupOf?: (strand: string) => string
   readonly backoff: Backoff
-  /** The shortest delay after this error of `run`, however short the backoff still is. */
+  /**
+   * Returns the least time for which a strand sleeps after this error, even if its backoff is
+   * shorter.
+   */
   readonly sleepMsAfter?: (error: unknown) => number
   /** A strand that may not run waits for `wake`. */
   readonly mayRun?: (strand: string) => boolean
@@ -67,8 +70,9 @@ interface Group {
 }
 
 /**
- * A strand that has failed sleeps at least this long for each strand that is failing. So however
- * many strands fail, a service that is down gets about 50 retries a second.
+ * A strand that has failed sleeps at least this time multiplied by the number of failing strands.
+ * With 1,000 of them, each sleeps 20 seconds. So however many strands fail, a service that is down
+ * gets about 50 retries a second.
  */
 const retryEveryMs = 20
 /**
@@ -139,6 +143,7 @@ export class Strands {
     if (strand?.items.delete(item) !== true) return
     strand.group.items -= 1
     if (strand.items.size > 0) return
+    // A ready or running strand is dropped later, when its turn comes or its run ends.
     if (strand.cancelSleep !== undefined || this.#parked.has(strand)) this.#drop(strand)
   }
 

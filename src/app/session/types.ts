@@ -25,15 +25,19 @@ export interface PageOptions {
    */
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
-   * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The app then
-   * stays shut, and this is called again until it succeeds, also at the next visit. Each open tab
-   * may call it. It may lead to another page, but must return.
+   * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The state
+   * then stays `'signing out'`, and this function is called again until it succeeds, also at the
+   * next visit. Each open tab may call it. It may lead to another page, but must return.
    * @default none: the login goes on
    */
   readonly logOut?: (() => unknown) | undefined
   /** Gives headers for each request to both handlers, such as a token. @default only cookies */
   readonly headers?: FilesOptions['headers']
-  /** Names the databases of a user. @default the cluster, a hyphen and the user. A second app of this origin with that cluster's name adds `@` and its `url`. */
+  /**
+   * Names the databases of a user. If a second app of this origin has the same cluster name, its
+   * default also gets `@` and its `url`.
+   * @default the cluster, a hyphen and the user
+   */
   readonly storage?: ((user: string) => string) | undefined
   /** Further options of `createPeer`. @default none */
   readonly peer?:
@@ -72,7 +76,7 @@ export interface ServerProblem extends Problem {
   readonly kind: 'server'
 }
 
-/** A test of `kind` tells the compiler which work the problem has. */
+/** A problem of any kind. Checking `kind` narrows the type: `'write'`, for example, has `write`. */
 export type SessionProblem<Definitions extends ActionDefinitions = ActionDefinitions> =
   | WriteProblem
   | ActionProblem<Definitions>
@@ -116,8 +120,8 @@ export interface Session<Definitions extends ActionDefinitions = ActionDefinitio
   /**
    * Delivers unsent work, deletes the user's data in all tabs, and then calls `logOut`. Like
    * `peer.forget`, it rejects with `ERR_UNSENT_WRITES` and the counts in `details` while work would
-   * be lost. Nothing has changed then. With `force` it waits for nothing, unless it gets
-   * `timeoutMs`.
+   * be lost. Nothing has changed then. With `force` it deletes the unsent work too, and waits for
+   * its delivery only if you also give `timeoutMs`.
    *
    * Deleting is not wiping. No page can read the data any more, but somebody who searches the
    * browser's folder may find what has not been overwritten yet. Chromium can keep a file that the

@@ -41,8 +41,9 @@ export async function* recordTexts(
 
 /**
  * A scanner that tracks only strings and the depth of brackets. A record ends where its outermost
- * bracket closes. A malformed one ends at a line break inside a string or outside all brackets, so
- * that the later records are still found.
+ * bracket closes. A malformed record must end too, so that the later records are still found. So a
+ * line break also ends a record in two cases: inside a string, where JSON allows none, and while no
+ * bracket is open.
  */
 class Splitter {
   #line = 1
@@ -115,6 +116,7 @@ class Splitter {
   /** Takes the next character of the open record. Returns true if it closes the record. */
   #scanForEnd(code: number): boolean {
     if (this.#isInString) {
+      // A quote ends the string, unless a backslash precedes it that is not itself escaped.
       this.#isInString = this.#isEscaped || code !== quote
       this.#isEscaped = !this.#isEscaped && code === backslash
     } else if (code === quote) this.#isInString = true

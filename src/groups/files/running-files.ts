@@ -5,7 +5,8 @@
  * only at its first use, so that it does not delay the page's first rows.
  *
  * A *link* is the group's invite, and each link has its own albums. When the link is replaced, the
- * new albums get the files of the earlier ones, which is a *takeover*.
+ * files must get from the earlier link's albums into the new ones. That is called a *takeover*, and
+ * the `Sweeper` does it.
  *
  * A *sweep* is one run of the `Sweeper`. A *mailbox* is the group's log of entries at a relay.
  * Edits have priority over files, so each part of an upload waits until the mailbox has all edits.
@@ -170,6 +171,8 @@ export class RunningFiles {
     await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, this.#closed.signal)
     if (this.#closed.signal.aborted) return
     this.#open().catch((error: unknown) => this.#warn('the files cannot be opened', error))
+    // The callback says whether an upload is refused. The sweeper then runs sooner after a change,
+    // which may have freed space.
     await sweeper.run(() =>
       this.#uploads.snapshot().unsent.some(({ refusal }) => refusal !== undefined)
     )
@@ -244,9 +247,10 @@ export class RunningFiles {
   /**
    * Waits until the mailbox has this device's edits, so that no upload delays an edit.
    *
-   * This wait also protects the photo. With the option `people`, a mailbox counts as synced only
-   * after the device has checked that its link is the newest. So if Ada has removed Ben while this
-   * device was offline, no photo goes to the album of the old link, which Ben can still read.
+   * This wait also keeps a file, such as a photo, from a removed member. With the option `people`,
+   * a mailbox counts as synced only after the device has checked that its link is the newest. So if
+   * Ada has removed Ben while this device was offline, no photo goes to the album of the old link,
+   * which Ben can still read.
    */
   async #waitForEdits(signal: AbortSignal): Promise<void> {
     const group = this.#dependencies.peer.group()
@@ -265,7 +269,8 @@ export class RunningFiles {
     } catch (error) {
       throw diskError(error)
     } finally {
-      // The call may have added nothing. Otherwise the end of the uploads clears the flag.
+      // The flag is usually cleared when the last upload ends. If this call has queued nothing, no
+      // upload will end, so the flag is cleared here.
       if (this.#uploads.snapshot().unsent.length === 0) void this.#updateFlag(opened)
     }
   }
@@ -281,9 +286,10 @@ export class RunningFiles {
   }
 
   /**
-   * Tells whether the group would lose anything if `relay` were switched off. It first has the
-   * files that are missing elsewhere copied from that relay's earlier albums, and waits for the
-   * uploads. Then it lists the entries, files and people's data that still depend on the relay.
+   * Tells whether the group would lose anything if `relay` were switched off. It first lets the
+   * sweeper copy any missing files out of the albums that earlier links have at that relay, and
+   * waits for the uploads. Then it lists the entries, files and people's data that still depend on
+   * the relay.
    */
   async #checkSwitchOff(relay: string): Promise<SwitchOffCheck> {
     const { peer, untilSettled, missingOfPeople } = this.#dependencies

@@ -62,7 +62,8 @@ export class StandaloneDevice {
   }
 
   /**
-   * Stops the group's peer. If a move is under way, it waits for the move and stops the new peer.
+   * Stops the group's peer. If `open` is just starting a peer, as under a new link, it waits for
+   * that and stops the new peer.
    */
   stop(id: string): Promise<void> {
     return this.#starts.run(id, async () => this.#peers.get(id)?.stop())
@@ -93,10 +94,11 @@ export class StandaloneDevice {
   }
 
   /**
-   * Merges a further storage of the group into `peer`, and deletes it. But if Ben was removed and
-   * is invited again, the unsent edits in his storage from before must not reach the group by
-   * themselves. Such a storage has `setAsideLinks`, and its edits are *set aside*: the device keeps
-   * them apart, and does not send them.
+   * A device can have storages from earlier links of the group, beside the one that `peer` runs on.
+   * This merges one of them into `peer`, and deletes it. But if Ben was removed and is invited
+   * again, the unsent edits in his storage from before must not reach the group by themselves. Such
+   * a storage has `setAsideLinks`, and its edits are *set aside*: the device keeps them apart, and
+   * does not send them.
    */
   async #retireStorage(group: KnownGroup, old: LeftStorage, peer: Peer): Promise<void> {
     const platform = this.#platform

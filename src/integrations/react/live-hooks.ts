@@ -68,6 +68,7 @@ export function useEntries<Value>(
   ): Live<LiveEntries<Value>> =>
     source.live({ ...range, limit, initial: rendered as RenderedEntries<Value> | undefined })
   const state = useRead(collection, { part: range, limit, suspend, initial }, open, unknownEntries)
+  // This tells the page's status whether any of these entries has a conflict.
   useReportedEntries(collection?.peer, state.entries)
   return { ...state, sync: useSyncState(collection) }
 }
@@ -94,8 +95,9 @@ export function useEntry<Value>(
 }
 
 /**
- * Who is in a room. With `own`, you are too while the component is mounted. If `own` cannot be
- * sent, the others keep your last state, and the list's `error` says why.
+ * Who is in a room. If you pass `own`, the others see you in the room while the component is
+ * mounted. If `own` cannot be sent, the others keep your last state, and the list's `error` says
+ * why.
  *
  * @example const visitors = usePresence(peer, 'kitchen', { name: 'Ada', state: { typing } })
  */
@@ -251,7 +253,8 @@ function useRead<Value, State extends Read>(
   const name = JSON.stringify([collection?.list, part])
   // `lastShown` outlasts a change of the limit, so that the rows stay on the screen while more are
   // loaded. It also keeps the first collection object. The app may make a new one in each render,
-  // but each object has its own cache of decoded entries, which a switch would lose.
+  // but each object has its own cache of decoded entries, which a switch would lose. `lastShown`
+  // starts anew for another peer, list or part, or for other rendered rows while there is no peer.
   const lastShown = useMemo(
     (): LastShown<Value, State> => ({
       rendered: renderedForQuery(initial, collection, part) as Rendered<Value> | undefined
@@ -268,9 +271,9 @@ function useRead<Value, State extends Read>(
   }, [lastShown, limit, suspend])
   if (opened?.done !== undefined) use(opened.done)
   const state = useLive(opened?.live, unknown)
-  // Until its first read, a live value shows the server's rendered rows as they came. Those lack
-  // the edits that were made before the peer had loaded. So they do not count as a read, and
-  // `useEarlyRows` gives the same rows with those edits.
+  // Until its first read, a live value shows the server's rendered rows as they came. But the user
+  // may edit a row before the peer has loaded, and the rendered rows lack that edit. So they do not
+  // count as a read, and `useEarlyRows` gives the same rows with such edits on top.
   const showsOnlyRendered = rendered !== undefined && Object.is(state, firstValue(rendered))
   const read = isRead(state) && !showsOnlyRendered ? state : lastShown.state
   const early = useEarlyRows(renderedForQuery(initial, collection, part), read !== undefined)

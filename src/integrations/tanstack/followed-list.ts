@@ -91,8 +91,8 @@ export class FollowedList {
       const old = before[oldIndex]
       const entry = now[newIndex]
       // The four cases are: unchanged entries, a changed entry, a new entry, and a deleted entry.
-      // If the ids differ and the new array's entry is known already, the old array's entry must be
-      // the one that has gone.
+      // If the ids differ, `#ids` tells the last two apart. If it has `entry`'s id, that entry
+      // comes later in the old array, so `old` has been deleted.
       if (old === entry) {
         const same = sameCount(before, oldIndex, now, newIndex)
         oldIndex += same

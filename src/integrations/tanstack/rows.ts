@@ -41,8 +41,8 @@ export class RowShape {
   }
 
   /**
-   * The key of a row: `scope/id`. A slash in the scope is escaped, so that no two entries share a
-   * key.
+   * The key of a row: `scope/id`, or just the id in a table of one list. A slash in the scope is
+   * escaped, so that no two entries share a key.
    */
   key(scope: string | undefined, id: string): string {
     return scope === undefined ? id : `${scope.replaceAll(/[\\/]/g, '\\$&')}/${id}`
@@ -62,7 +62,10 @@ export class RowShape {
     return this.key(this.scopeOf(row), row.id)
   }
 
-  /** Why a value cannot be a row. */
+  /**
+   * Returns why a value cannot be a row, or `undefined` if it can. Without `#field`, its fields are
+   * spread into the row, so it must be an object that has none of the key fields.
+   */
   shapeError(value: unknown): StoreError | undefined {
     if (this.#field !== undefined) return undefined
     const taken = this.#keyFields.find(name => Object.hasOwn(Object(value) as object, name))

@@ -18,8 +18,8 @@ import type { Cluster } from '../cluster/cluster.ts'
 /** Time for abandoned gets and puts to finish. */
 const calmMs = 20_000
 /**
- * Virtual time to observe, covering several rounds of every periodic task, and the sampling
- * interval.
+ * The virtual time for which the cluster is observed. It covers several rounds of every periodic
+ * task.
  */
 const quietMs = 40_000
 const lookEveryMs = 500
@@ -64,8 +64,9 @@ function isWork(event: ProtocolEvent): boolean {
 }
 
 /**
- * Samples the idle cluster. Periodic tasks keep a peer busy now and then, so each kind of work need
- * only be idle in one sample. No sample may exceed a limit.
+ * Samples the idle cluster. Periodic tasks keep a peer busy now and then, so a kind of work, such
+ * as one peer's gets, counts as endless only if it is under way in every sample. No sample may
+ * exceed a limit.
  */
 async function sampledProblems(cluster: Cluster): Promise<readonly string[]> {
   const busy = new Map<string, number>()

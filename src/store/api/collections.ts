@@ -51,7 +51,7 @@ export interface EntryWrite {
   readonly value: Uint8Array | undefined
   /** The bytes of the entry that this page has last deleted under the id, which an undo brings back. */
   readonly deleted?: (() => Uint8Array | undefined) | undefined
-  /** The option of the call. */
+  /** The option `expiresAt` of the call that makes this write. */
   readonly expiresAt: number | undefined
 }
 
@@ -65,7 +65,8 @@ export interface DataTypeCollectionOptions<Value> {
   /**
    * A synchronous Standard Schema (zod, valibot, arktype). A write is refused if it adds a
    * violation of the schema to its entry. An entry that violates the schema already is read with
-   * its `issues`. In a collection with a codec, an entry of the wrong type is unreadable.
+   * its `issues`. A collection with a codec takes this option too. There, an entry of the wrong
+   * type is unreadable.
    * @default none
    */
   readonly schema?: StandardSchemaV1 | undefined
@@ -167,8 +168,9 @@ export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Remarks<Val
 export interface CollectionReads<Value> {
   readonly peer: { readonly peerId: string }
   /**
-   * An entry's key is `[list, id]`. An id that is empty, or just too long for that, has the plain
-   * key `list:id` and is not listed.
+   * An entry's key is `[list, id]`. Two kinds of ids have the plain key `list:id` instead, and are
+   * not listed: the empty id, and an id that is too long for `[list, id]` but still fits into the
+   * plain key.
    */
   readonly list: string
   /**
@@ -180,7 +182,7 @@ export interface CollectionReads<Value> {
   get(id: string, options?: GetOptions): Promise<Item<Value>>
   /**
    * Reads all entries in order, whoever stores them. It leaves out the empty id, and an id that
-   * makes `name:id` 1,023 or 1,024 bytes long.
+   * makes the text `list:id` 1,023 or 1,024 bytes long.
    *
    * @example for (const { id, value } of (await items.entries()).entries) console.log(id, value)
    */
@@ -206,10 +208,10 @@ export interface CollectionReads<Value> {
    */
   watch(id: string, options?: WatchOptions): AsyncIterable<Item<Value>>
   /**
-   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. It shows
-   * this tab's edits within their calls. A live value with a larger `limit` takes over what another
-   * one shows, and loads only the rest. With `initial`, it begins with rows that a server has
-   * rendered.
+   * Returns what `watch()` yields as a live value, to which a UI framework can subscribe. An edit
+   * in this tab shows in it at once, during the call that makes the edit. A live value with a
+   * larger `limit` takes over what another one shows, and loads only the rest. With `initial`, it
+   * begins with rows that a server has rendered.
    *
    * @example items.live().subscribe(({ entries }) => render(entries))
    */
@@ -217,8 +219,9 @@ export interface CollectionReads<Value> {
     options?: Omit<WatchRangeOptions, 'signal'> & InitialOption<RenderedEntries<Value>>
   ): Live<LiveEntries<Value>>
   /**
-   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. It
-   * shows this tab's edits within their calls. It ignores the index of `ids.map(items.liveEntry)`.
+   * Returns what `watch(id)` yields as a live value, to which a UI framework can subscribe. An edit
+   * in this tab shows in it at once, during the call that makes the edit. A number as `options` is
+   * ignored, so that you can write `ids.map(items.liveEntry)`.
    *
    * @example items.liveEntry('milk').subscribe(({ value }) => render(value))
    */

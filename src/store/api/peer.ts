@@ -67,8 +67,8 @@ export interface Peer
    * or `ERR_READ_QUORUM` for an explicit `r`.
    *
    * Keys and values are bytes, and a string stands for its UTF-8 bytes. You can store a context or
-   * send it somewhere, as bytes or as their base64url text. A server does not take a context that a
-   * client's call has returned.
+   * send it somewhere, as bytes or as their base64url text. But you cannot pass a context from a
+   * client's call to a call on a server.
    *
    * @example const { texts, context } = await peer.get('cart:42')
    */
@@ -159,9 +159,10 @@ export interface Peer
   watchRange(list: KeyPart, options?: WatchRangeOptions): AsyncIterable<RangeChange>
   /**
    * Yields the changes of a list, deletes included, in pages. A reader that applies every page and
-   * saves its `cursor` ends with what the owners have, whatever crashes meanwhile. It goes on at
-   * any owner, or else says `reset`, and never leaves a gap. It waits while no owner answers, and
-   * does not show writes that this device has not sent yet.
+   * saves its `cursor` ends with what the owners have, whatever crashes meanwhile. A cursor works
+   * at any owner of the list. If the feed cannot go on from a cursor, a page says `reset`, and the
+   * whole list follows. So no change is skipped. It waits while no owner answers, and does not show
+   * writes that this device has not sent yet.
    *
    * A feed never fails for a reason that can pass, and ends like a `watch`. Nothing is queued for a
    * slow reader, which gets the latest states when it asks for the next page. In a browser, a feed
@@ -209,8 +210,8 @@ export interface Peer
   presence<State = undefined>(room: string): Presence<State>
   /**
    * Returns a live value that says whether this device's writes are on a server: all of them, or
-   * those in `scope`. Writes are followed from the first call of `sync` or `collection` on; of
-   * earlier ones, those made offline count too.
+   * those in `scope`. It covers every write since the first call of `sync` or `collection`, and
+   * also earlier writes that were made offline.
    *
    * A scope is `{ key }` or `{ list }`. After a call was rejected, the state is `'refused'` for
    * five seconds, or until the next write begins.
@@ -311,7 +312,8 @@ export interface Peer
    * Locks a peer out: all peers close their connections to it and refuse its tickets, and others
    * take over its partitions. `peer` is a whole peer id, or names a member as in `evict`. With an
    * authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret, replace the secret
-   * as well. For an id that a visitor told you, pass `onlyClient`.
+   * as well. If the id comes from a visitor of your site, pass `onlyClient`, because she could name
+   * a server's id.
    *
    * What a client wrote before stays. What it writes afterwards stays on its device, whose
    * `status().refusal.code` is `ERR_REVOKED`. A revoked server counts as a lost disk, so let an
@@ -350,8 +352,9 @@ export interface Peer
   stop(): Promise<void>
   /**
    * Why the peer has stopped, or `undefined` while it runs. The error is `ERR_CLOSED` after `stop`,
-   * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true. It
-   * is `ERR_INTERNAL` if a peer that no tabs share has found an invariant of its own broken.
+   * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true. It is
+   * `ERR_INTERNAL` if the peer has found one of its own invariants broken, and is not shared
+   * between tabs.
    *
    * @example peer.stopped().subscribe(reason => reason && console.log(reason.message))
    */

@@ -4,10 +4,14 @@
  * server's own storage, in batches called *segments* (`sender.ts`), and lets callers wait for that.
  * `maintenance.ts` adds the snapshots. An outage of the bucket stops no write.
  *
- * The lease is held by writing the next segment, and the *tip* is the last segment that the bucket
- * has. A segment's `mark` says how it follows the earlier ones (`format.ts`): `resumed` after a
- * start, `late` if the server has run without the bucket, and `replaced` if restored data begin
- * there.
+ * Segments are numbered, and the bucket takes each number only once. So there is no separate lock:
+ * the server that writes the next segment has the lease. The *tip* is the last segment that the
+ * bucket has.
+ *
+ * The first segment under a lease has a `mark`, which tells a restore how it follows the earlier
+ * ones (`format.ts`). `resumed` follows an ordinary start. `late` says that the server has run
+ * without the bucket, so commits may be missing before it. `replaced` says that an operator has
+ * restored other data, which does not follow from the earlier segments.
  *
  * `problems` has the current failures by their kind. `'segments'` means an *outage*: the bucket
  * takes no segments. `'lag'` means that an upload is overdue, or that the backup is catching up
@@ -40,14 +44,17 @@ import { Maintenance, type StreamFiles } from './maintenance.ts'
 export interface StreamOptions extends LeaseWaitOptions {
   readonly times: StreamTimes
   /**
-   * Identifies this server's folder. Two processes have the same `place` only if they cannot run at
-   * once.
+   * Identifies this server's folder, and is stored with the lease. Only one process can run on a
+   * folder. So a server that finds its own `place` in the lease knows that the holder has ended.
    */
   readonly place: string
   readonly files?: StreamFiles | undefined
 }
 
-/** How long a stop waits for a snapshot. systemd kills a service after 90 seconds. */
+/**
+ * How long `verify` waits for the repair of the backup, which may take a whole snapshot. A stop
+ * waits for that too, and systemd kills a service after 90 seconds.
+ */
 const repairMsMax = 60_000
 /** A backup that is this much further behind than its `delayMs` counts as failing. */
 const lagMsMax = 60_000
@@ -114,7 +121,8 @@ export class BackupStream {
     // Usually a server starts even if the bucket is away, and acquires the lease later. But it must
     // have the lease first if its folder has just been restored from the bucket's latest state. Two
     // machines may have restored the same state, and only the lease decides which of them may serve
-    // it. The local checkpoint row of such a folder has an object as its `origin`.
+    // it. Such a restore stores which segments it has read, as the `origin` of the local checkpoint
+    // row. Otherwise `origin` is a string, or is missing.
     const isRestored = typeof (await readCheckpoint(this.#run.storage)).origin === 'object'
     const waitFor = <Result>(what: string, work: Promise<Result>): Promise<Result> =>
       withProgress(this.#options, () => `The start waits for ${bucket.location} to ${what}.`, work)
@@ -240,7 +248,8 @@ export class BackupStream {
     const sender = this.#sender
     const maintenance = this.#maintenance
     if (sender === undefined || maintenance === undefined) return false
-    // This segment also shows within seconds whether the bucket is away.
+    // `cut` sends a segment now, even an empty one. That also shows within seconds whether the
+    // bucket is away.
     if (!this.problems.has('segments'))
       await this.#awaitOrReportOutage(sender.cut().catch(() => undefined))
     if (this.#ended.signal.aborted) return false

@@ -4,7 +4,7 @@
  *
  * A call gets four attempts, each with a longer *deadline*. That is an idle timeout, which starts
  * again at each sign of progress. It grows with the size of the request and with the bucket's
- * recent response times. An upload that is overdue gets a last grace period, in which its socket's
+ * recent response times. An upload that is overdue gets some extra time, in which its socket's
  * buffers can drain.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
@@ -23,7 +23,11 @@ export interface Attempt {
 
 export interface CallSize {
   readonly sentBytes?: number
-  /** True if those bytes cross a network. @default false */
+  /**
+   * True if those bytes cross a network. Only then do they get time to drain from a socket's
+   * buffers (`draining`).
+   * @default false
+   */
   readonly isRemote?: boolean
   /** Extra time for each deadline, for work during which the bucket sends nothing. */
   readonly extraMs?: number
@@ -37,6 +41,7 @@ const firstDeadlineMs = 2000
 /** The deadline of each attempt, as a multiple of the first. */
 const deadlineFactors = [1, 2, 4, 15] as const
 const factorMax = Math.max(...deadlineFactors)
+/** The deadline of the last attempt, for a call that sends nothing and has no `extraMs`. */
 export const silenceMsMax: number = firstDeadlineMs * factorMax
 /**
  * A call gets one more millisecond for this many bytes. With that, the last attempt succeeds on a

@@ -1,7 +1,7 @@
 /**
  * The internals of libp2p that the adapter uses, and the only way to reach one. A *part* is one
- * private object of libp2p, and its `members` are the properties that the adapter needs of it. The
- * parts that only a member of the cluster uses are in `member-parts.ts`.
+ * private object of libp2p, and its `members` are the properties that the adapter needs of it. This
+ * file lists the parts that every peer uses, a client too. The others are in `member-parts.ts`.
  *
  * The compiler cannot see these parts, and a release may rename them without notice. So
  * `package.json` pins each package that is named here, a test looks each name up in that package's
@@ -98,7 +98,10 @@ export const optionalParts = {
  */
 export const otherPeerWords = 'does not match expected remote peer id'
 
-/** `owner` with the type of its private members. Throws `ERR_CONFIG` if one of them is missing. */
+/**
+ * Returns `owner`, the libp2p object that `part` describes, typed with its private members. Throws
+ * `ERR_CONFIG` if one of them is missing.
+ */
 export function requiredPart<Members>(part: Part, owner: unknown): Members {
   const missing = missingMember(part, owner)
   if (missing === undefined) return owner as Members
@@ -109,7 +112,7 @@ export function requiredPart<Members>(part: Part, owner: unknown): Members {
   )
 }
 
-/** `owner` with the type of its private members, or `undefined` if one of them is missing. */
+/** Like `requiredPart`, but returns `undefined` if a member is missing. */
 export function optionalPart<Members>(part: Part, owner: unknown): Members | undefined {
   return missingMember(part, owner) === undefined ? (owner as Members) : undefined
 }

@@ -17,7 +17,7 @@ export interface AnnouncedFile {
 
 /** A file in a storage. */
 export interface StoredFile {
-  /** As in its reference. */
+  /** `user/group/id`, the same path as in the file's reference. */
   readonly path: string
   /** Its size in the storage, where an encrypted file is a little larger. */
   readonly bytes: number
@@ -29,7 +29,7 @@ export interface StoredFile {
 export interface FileStorage {
   /** True if the whole file is there for good. */
   readonly has: (path: string) => Promise<boolean>
-  /** The bytes of each file of a user, by its path. */
+  /** The size in bytes of each file of a user, by the file's path. */
   readonly sizes: (user: string) => Promise<Map<string, number>>
   /** The bytes, a URL that has them, or `undefined`. */
   readonly read: (path: string) => Promise<ReadableStream<Uint8Array> | URL | undefined>
@@ -60,8 +60,9 @@ export interface Appending {
   /** How many bytes have arrived. */
   readonly offsetOf: (path: string) => Promise<number>
   /**
-   * Keeps what arrives, and returns the new offset. With the last byte the file is stored, by `write`
-   * if that is given.
+   * Appends `body` to the unfinished upload, and returns the new offset. When the last byte has
+   * arrived, the whole file is stored. If `write` is given, it gets the whole file and does the
+   * storing.
    */
   readonly append: (
     file: AnnouncedFile,

@@ -84,7 +84,8 @@ export function s3Parts(
         body,
         extraMs: moveMs
       })
-      // Two servers may each have begun an upload of this file. All but the oldest are aborted.
+      // Two servers may each have begun an upload of this file. The oldest has just been completed,
+      // and the others are aborted.
       await Promise.all(uploads.slice(1).map(abort))
     }
     const signed = missing.slice(0, partsSignedMax).map(async ({ partNumber, offset, bytes }) => {
@@ -107,6 +108,7 @@ export function s3Parts(
     },
     async *unfinished(user) {
       const uploads = await uploadsOf(user === undefined ? '' : `${user}/`)
+      // A listing of uploads does not tell their sizes, so they are given as 0.
       for (const { path, storedAt } of uploads ?? []) yield { path, bytes: 0, storedAt }
     },
     abandon: async path => void (await Promise.all(((await uploadsOf(path)) ?? []).map(abort)))

@@ -88,10 +88,10 @@ export class StoredFiles {
   }
 
   /**
-   * The state of a file, for a device that only looks at it, and is not uploading it. This only
-   * asks for the file's size, where it can. The storage's `has` costs more, because it also makes
-   * sure that the file is durable. Only an upload needs that, because its device may then drop the
-   * only other copy.
+   * The state of a file, for a device that only looks at it, and is not uploading it. It finds out
+   * whether the file exists by asking for its size, unless the storage has no such call or the app
+   * has wrapped `has`. The storage's `has` costs more, because it also makes sure that the file is
+   * durable. Only an upload needs that, because its device may then drop the only other copy.
    */
   async stateOf(path: string): Promise<FileState> {
     const { storage } = this
@@ -105,8 +105,10 @@ export class StoredFiles {
   }
 
   /**
-   * A delete writes the tombstone first, and then removes the bytes. So the tombstone is read after
-   * the bytes were looked for, and a file that is being deleted is never taken for a missing one.
+   * Completes a file's state by looking for its tombstone. The caller has looked for the bytes
+   * first, and that order matters. A delete writes the tombstone before it removes the bytes. So if
+   * a delete has taken the bytes, this finds its tombstone, and does not report the file as
+   * missing.
    */
   async #unlessDeleted(path: string, isStored: boolean): Promise<FileState> {
     if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
@@ -135,6 +137,7 @@ export class StoredFiles {
 
   /** The bytes, or their URL, by the `read` of the storage. Throws `ERR_NOT_FOUND`. */
   async read(path: string): Promise<ReadableStream<Uint8Array> | URL> {
+    // The argument of `missingError` says whether the file was deleted, or is not uploaded yet.
     if ((await this.storage.extended?.isDeleted(path)) === true) throw missingError(true)
     const found = await this.storage.read(path)
     if (found === undefined) throw missingError(false)

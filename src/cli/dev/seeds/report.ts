@@ -75,7 +75,7 @@ function failureJson({ options, result }: ReportedRun, command: string): object 
   }
 }
 
-/** Everything about many runs. */
+/** The totals of all runs, with tables of the faults, the calls' outcomes and the excused cases. */
 export function totalsText(totals: SimulationTotals, failures: number, elapsedMs: number): string {
   const { seeds, events, messages, virtualMs } = totals
   const head = pairs([
@@ -127,6 +127,8 @@ export function failureStory({ options, result }: ReportedRun, command: string):
     ],
     schedule
   )
+  // `selection` has the faults that replay the run: those of the schedule by their numbers, and the
+  // kinds of faults of messages by their names.
   const ofMessages = result.selection.filter(entry => typeof entry === 'string')
   return [
     `seed ${options.seed} failed with ${result.peers} peers, ${result.operations} calls and ${result.schedule.length} faults:`,

@@ -51,8 +51,8 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
 
 /**
  * Returns a part of immutable bytes, as a view or a copy, whichever is cheaper. V8 keeps arrays of
- * up to 64 bytes in its heap. A view would move them to a buffer that is slow to allocate and to
- * collect.
+ * up to 64 bytes in its heap. Making a view of such an array moves its bytes to a buffer outside
+ * the heap, which is slow to allocate and to collect. So a part of a small array is copied.
  */
 export function partOfBytes(bytes: Uint8Array, start: number, end?: number): Uint8Array {
   return bytes.length > 64 ? bytes.subarray(start, end) : bytes.slice(start, end)
@@ -83,7 +83,7 @@ export function wordAsHex(word: number): string {
   return String.fromCharCode.apply(undefined, codes)
 }
 
-/** Character of the low half of a byte. */
+/** The character code of the hexadecimal digit for the lowest four bits. */
 function digit(byte: number): number {
   return HEX_CHARACTERS[byte & 15] as number
 }

@@ -6,8 +6,9 @@
  * are the concurrent values of a key.
  *
  * A write also has a *request id*, which its retries keep, so one request may have several dots.
- * Each sibling lists the requests that it has superseded. A context's *stamp* is a logical time, by
- * which a context that is too large drops its oldest entries.
+ * Each sibling lists the requests that it has superseded. A context has a *stamp* for each actor,
+ * the logical time of its last write. A context that is too large forgets the actors with the
+ * lowest stamps.
  */
 import { assert } from '../errors.ts'
 import { contextActorsMax, seenWritesMax } from '../limits.ts'
@@ -54,8 +55,8 @@ export function putSibling<Value extends ValueSize>(
  * One write as a delta record: the new sibling, and a context with its dot and the dots of all that
  * its writer had seen. When it is merged into any copy of the key, it drops the siblings that its
  * writer had seen. Say that Ada's put was retried, so that it is stored under two dots, and Ben
- * overwrites the key after reading only one of them. His delta drops both, and also the writes that
- * Ada's put had superseded.
+ * overwrites the key after reading only one of them. His delta drops both. If the record still has
+ * a sibling that Ada's put lists as superseded, his delta drops that too.
  *
  * The new sibling lists the request ids of the dropped writes, and of those that its writer saw at
  * other replicas. The new sibling's dot must be new to the record and to the context.
@@ -109,8 +110,8 @@ export function seenAfterPut(
   return {
     context: afterPut(context, dot, stamp),
     // The list is cut to its limit. For a value that expires, one entry is no write, but a marker
-    // with the value's creation time (`beginning.ts`). The marker goes first, so that it is never
-    // cut off.
+    // with the value's creation time, its *beginning* (`put-beginning.ts`). The marker goes first,
+    // so that it is never cut off.
     writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax)
   }
 }

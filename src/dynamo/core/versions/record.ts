@@ -23,10 +23,12 @@
  * - Each sibling lists the latest requests that it superseded ({@link Sibling.superseded}). The
  *   coordinator of a retry looks there first ({@link writeOf}).
  * - Two coordinators that cannot reach each other still write it twice. Callers then see it once,
- *   or not at all if a value superseded it ({@link maximalSiblings}). A merge keeps both dots, but
- *   the next put drops both, and a replica drops a hidden dot (`duplicates.ts`).
- * - A writer lists the requests that it has seen ({@link Seen}), because its coordinator may hold
- *   neither dot, or only the other dot.
+ *   or not at all if a value superseded it ({@link maximalSiblings}). The record has both dots
+ *   until the next put drops them. If that put has dropped only one, a replica drops the other once
+ *   it finds it hidden (`duplicates.ts`).
+ * - A writer lists the requests that it has seen ({@link Seen}), and not only their dots. Ben may
+ *   have read Ada's write under one dot, while his coordinator holds the other dot, or neither. Her
+ *   request id lets his put supersede her write all the same.
  */
 import { compareBytes } from '../bytes/bytes.ts'
 import {
@@ -161,7 +163,10 @@ export function mergeWithin<Value extends ValueSize>(
   return equalRecords(merged, b) ? b : merged
 }
 
-/** True if a merge would find nothing to truncate in this record's context. */
+/**
+ * True if a merge would find nothing to truncate in this record's context: it has few enough
+ * actors, and no *loose* dots, which are events that follow a gap in their actor's counters.
+ */
 function isCompact({ context }: StoredRecord, actorsMax: number): boolean {
   return context.vector.size <= actorsMax && context.loose.length === 0
 }
@@ -230,8 +235,9 @@ export function expiring(expiresAtMs: number): Pick<Sibling, 'expiresAtMs'> | un
 }
 
 /**
- * The requests of `siblings` and those that their writers had seen, directly or through others that
- * are held.
+ * Returns the requests of `siblings`, and all requests that those have superseded, directly or
+ * transitively. `held` has all siblings of the record by request, and the search follows their
+ * lists.
  */
 export function requestsUpTo(
   siblings: readonly Sibling[],

@@ -76,8 +76,9 @@ export class Rights extends Machine<RightsDependencies> {
 
   /**
    * Returns true if the peer may hand this copy off. A *handoff* merges a finished record, without
-   * the checks of a put. So a client may hand off only its own writes, and none at all if the
-   * application validates writes. Devices send their writes as puts anyway.
+   * the checks of a put. A client could thus forge another user's write, or bypass the
+   * application's validator. So it may hand off only its own writes, and none at all if there is a
+   * validator. Devices send their writes as puts anyway.
    *
    * This server may lack the validator, although the application has one. The client's ticket then
    * shows it: its grants have *labels*, which give the user's name and roles to a validator.
@@ -113,7 +114,8 @@ export class Rights extends Machine<RightsDependencies> {
     const { gate, absence, recognition, backupFlushes, clocks } = this.dependencies
     switch (message.type) {
       case 'stray-put':
-        // The client warns that a late duplicate of one of its puts may still arrive.
+        // The client warns that a late duplicate of one of its puts may still arrive, so that this
+        // peer remembers the request. The warning gets no reply, not even a refusal.
         return grantsKey(this.#grantsOf(from), 'write', message.key) ? message : undefined
       case 'tickets':
         gate.renewed(from, message.ticket)
@@ -163,7 +165,9 @@ export class Rights extends Machine<RightsDependencies> {
     const view = membership.shared
     if (message.type === 'view-records')
       membership.sendRecords(client, [...new Set(message.wanted)])
-    // A summary with a single digest opens an exchange, and a longer one continues it.
+    // A summary has one digest for each branch of the view. Several digests continue an exchange. A
+    // single one, of the whole view, opens it (the last case). The reply to that is the same digest
+    // if the views are equal, and otherwise a summary by branches.
     else if (message.branches.length !== branchDigestBytes)
       this.io.send(client, answerSummary(view, message))
     else

@@ -55,12 +55,19 @@ export class ClusterTime {
     return Math.floor(this.#timeMs)
   }
 
-  /** The time that this peer has counted itself, without jumps to the time of others. */
+  /**
+   * The part of the cluster time that this peer has counted itself, without its jumps to the time
+   * of others. It serves to measure a wait, such as a grace period, that no such jump may cut
+   * short.
+   */
   counted(now: Instant): number {
     return Math.floor(this.#countedMs + Math.min(this.#sinceContactMs(now), this.#silenceMsMax))
   }
 
-  /** False until another member told its time, and again after a silence. */
+  /**
+   * True once another member has told this peer its time (`follow`). It is false again from the
+   * first contact after this peer's time has stopped running.
+   */
   get isShared(): boolean {
     return this.#isShared
   }
@@ -105,7 +112,10 @@ export class ClusterTime {
     return silentMs
   }
 
-  /** Adopts another member's time if it is ahead. */
+  /**
+   * Adopts another member's time if it is ahead. One jump is capped at a hundred years, so that no
+   * single message can exhaust the range of the number.
+   */
   follow(ms: number): void {
     this.#isShared = true
     this.#timeMs = Math.max(this.#timeMs, Math.min(ms, this.#timeMs + clusterTimeLeadMsMax))

@@ -1,7 +1,7 @@
 /**
  * This peer's Merkle trie, restricted to the partitions that it shares with another peer. One small
- * message then compares all of them. Within a partition, peers with the same copies have the same
- * trie.
+ * message then compares all of them. If two peers have the same copies in those partitions, their
+ * restricted tries are equal, whatever else each of them stores.
  *
  * A node of the trie is a *prefix*: the first `depth` bits of a ring position. A partition is a
  * prefix of `partitionBits` bits. A node's hash is the *sum* of the hashes of the keys below it.
@@ -86,8 +86,8 @@ export class SharedTrie {
 
   /**
    * Lists at most `most` entries below a prefix. An *entry* stands for one key, and has the start
-   * of its position on the ring (`place`) and the hash of its record. Only the partitions whose
-   * entries are in memory are covered.
+   * of its position on the ring (`place`) and the hash of its record. The prefix must lie within
+   * one partition, whose entries must be in memory.
    */
   entries(below: Prefix, most: number): readonly ListedEntry[] {
     const entries: ListedEntry[] = []

@@ -24,11 +24,14 @@ import { RosterSocket } from './roster-socket.ts'
 import { checkRoster } from './roster-sync.ts'
 
 export const gateMs = {
-  /** How long a check keeps the gate open. The lease must outlast a long poll of 20 seconds. */
+  /**
+   * How long a check keeps the gate open. The lease must outlast a long poll, which a relay ends
+   * after 20 seconds.
+   */
   lease: 30_000,
   /**
-   * The pause between a check and its long poll. It spares a short visit the poll and the socket, and
-   * limits the requests to a relay that refuses long polls.
+   * The pause between a check and its long poll. A user who leaves within this time causes no poll
+   * and no socket. The pause also limits the requests to a relay that refuses long polls.
    */
   beforeLongPoll: 3000
 } as const
@@ -151,8 +154,9 @@ export class RosterGate implements NetworkGate {
     const unsubscribe = this.isOpen.subscribe(isOpen => isOpen || end())
     stopped.addEventListener('abort', end)
     Promise.race(polls).then(end, end)
-    // The poll must end before the lease does. The pause above has used `beforeLongPoll` of the
-    // lease, and the same time is set aside at its end for the next check.
+    // The poll must end before the lease does, even if the relay does not end it. The pause above
+    // has used `beforeLongPoll` of the lease, and the same time is set aside at its end for the
+    // next check.
     const pollMsMax = gateMs.lease - 2 * gateMs.beforeLongPoll
     await pause(this.#host.environment, pollMsMax, pollEnded.signal)
     end()
@@ -160,6 +164,7 @@ export class RosterGate implements NetworkGate {
     unsubscribe()
   }
 
+  /** The lease also counts as expired if the clock has been set back by more than its length. */
   get #isExpired(): boolean {
     return Math.abs(this.#host.environment.wallMs() - this.#checkedWallMs) > gateMs.lease
   }

@@ -34,7 +34,7 @@ interface MachineSettings extends FolderSettings {
 
 const waitsMs = { answer: 3000, retry: 500, connect: 10_000, poll: 50 } as const
 
-/** Starts the peer of a machine without data, and resolves when that has its copy. */
+/** Starts the peer of a machine without data, and resolves when it has copied the others' data. */
 export async function startNewMachine(
   settings: MachineSettings,
   start: () => Promise<Peer>
@@ -96,6 +96,7 @@ export async function checkReturningMachine(
   const answering = await answeringPeers(settings)
   if (answering.includes(peer.peerId)) throw copiedError(settings)
   const known = answering.filter(id => peer.members().some(({ peerId }) => peerId === id))
+  // The exception to starting anyway: a blank store must not be the first of several machines.
   if (answering.length === 0 && settings.machines.length > 1 && (await isBlank(peer)))
     throw noMachineError(settings)
   if (answering.length === 0)
@@ -117,6 +118,7 @@ export async function checkReturningMachine(
 async function isBlank(peer: Peer): Promise<boolean> {
   const { storage } = runOf(peer)
   if (peer.members().some(({ self, durable }) => durable && !self)) return false
+  // `noted` is the number of the last piece of the backup whose rows this store has.
   if ((await readCheckpoint(storage)).noted !== undefined) return false
   for await (const page of intactPages(storage, { prefix: prefixes.row }, () => {}))
     if (page.some(({ key }) => isUserData(toMapKey(keyOfRow(key))))) return false

@@ -57,13 +57,15 @@ const delaysPerScan = 40
  * 10 MiB is thus copied every ten minutes.
  */
 const bytesPerScan = 2 ** 20
+/** How many of the app's own files are copied in one batch (`file-snapshots.ts`). */
 const snapshotsPerBatch = 32
 const transfersAtOnce = 8
 /** A scan leaves half of the transfers free for the uploads that users wait for. */
 const scanTransfersAtOnce = transfersAtOnce / 2
 /**
- * `verify` lists the bucket's chunks less often the more there are. With the default times, it does
- * so every five minutes for one page of 1,000 chunks, and every ten minutes for two pages.
+ * `verify` lists the bucket's chunks less often the more there are. It lists once in five calls for
+ * each page of 1,000 chunks. By default it is called once a minute, so one page is listed every
+ * five minutes, and two pages every ten.
  */
 const listing = { verificationsPerPage: 5, pageObjects: 1000 } as const
 const isUpload = (name: string): boolean => name.startsWith(uploadsPrefix)
@@ -124,6 +126,10 @@ export class AppFiles implements StreamFiles {
     return Array.from(this.#tracked.values(), ({ row }) => row)
   }
 
+  /**
+   * Deletes the chunks that no restore point needs. `oldestMs` is the time of the oldest restore
+   * point, and `bucketNowMs` the present time by the bucket's clock.
+   */
   async prune(oldestMs: number, bucketNowMs: number): Promise<void> {
     await this.#scanMutex.run(async () =>
       this.#chunks?.prune(this.#fileRows, oldestMs, bucketNowMs)
@@ -295,7 +301,8 @@ export class AppFiles implements StreamFiles {
       await this.#sendUpload(uploadsPrefix + name.slice(receiptsPrefix.length))
     const found = await unlessMissing(stat(file))
     if (found === undefined) return this.#track(name, undefined)
-    // An upload never changes, so its path stands for its bytes.
+    // An upload never changes, so its id can be a hash of its path and size, and not of its bytes.
+    // The ids of uploads begin with `u`, and those of the app's own files with `o`.
     const id = `u${keyedHash(this.#settings.secret, `${name} ${found.size}`)}`
     const row = { id, bytes: found.size, changedAtMs: Math.round(found.mtimeMs) }
     const send = async (): Promise<true> => {
@@ -347,8 +354,8 @@ export class AppFiles implements StreamFiles {
   }
 
   /**
-   * Sends snapshots of the app's own files. Returns an error text for each file that cannot be
-   * copied.
+   * Makes a consistent copy of each of these own files, and sends it. Returns an error text for
+   * each file that cannot be copied.
    */
   async #sendOwn(files: readonly (readonly [string, string])[]): Promise<readonly string[]> {
     const fingerprints = new Map(files)

@@ -8,9 +8,15 @@
  * of `dynamesh start` has no files, and `restoreServer` imports the blocks directly.
  *
  * A *label* is the small file that marks a folder as an app's, or a bucket as a backup. A server's
- * *checkpoint* is its local record of where it stands in the backup. Its field `noted` is the
- * number of a segment of the backup, and is missing if the server has never had one. A server
- * writes to the backup only while it holds the *backup lease*.
+ * *checkpoint* is its local record of where it stands in the backup. Each server writes its own log
+ * to the backup, its *stream*, in numbered *segments*, and only while it holds the *backup lease*.
+ * The checkpoint's `noted` is the number of the last segment that the server has, and is missing if
+ * there was none.
+ *
+ * A restore point is described by three fields. `ends` has the number of the last segment of each
+ * stream. `origin` is the same as `ends` for the latest state, and is `'chosen'` if an operator has
+ * picked an earlier time or a backup file. `mark` says from which time on writes may be lost, so
+ * that devices check what they have written since.
  */
 import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { createReadStream, existsSync } from 'node:fs'
@@ -242,10 +248,11 @@ const fileExistsError = (file: string): StoreError =>
   )
 
 /**
- * Imports the store that `unpack` has left in the folder. `unpack` also leaves a file that
- * describes the restore: `origin` and `ends` say how far the backup was read, and `mark` says from
- * which time on writes may be lost. Without that file, the operator has restored a backup file by
- * hand (the origin `'chosen'`). The result is then false, and the caller must import that file.
+ * Imports the backup file of the store that `unpack` has left in the folder, and returns true.
+ *
+ * `unpack` also leaves a description of its restore point. If that description is missing, an
+ * operator has put the backup file there by hand. This function then imports nothing and returns
+ * false, and the caller must import the backup file.
  */
 export async function importUnpacked(
   peer: Peer,
@@ -257,9 +264,10 @@ export async function importUnpacked(
     ends,
     mark
   } = JSON.parse(text ?? '{}') as Partial<Pick<RestorePoint, 'origin' | 'ends' | 'mark'>>
-  // Each server writes its own log to the backup, its *stream*. The checkpoint lets this server's
-  // new stream replace those that it was restored from. A server without a backup setting, which
-  // only looks at the data, gets none.
+  // This server needs the checkpoint when it later acquires the backup lease. `origin` says what it
+  // was restored from. If the operator has chosen an earlier point, `replaces` says up to where she
+  // has agreed to give up the streams, so that no later segment is lost. A server without a backup
+  // setting only looks at the data, and needs no checkpoint.
   if (backup !== undefined) await writeCheckpoint(runOf(peer).storage, { origin, replaces: ends })
   if (text === undefined) return false
   await restoreBlocks(peer, readBackup(createReadStream(join(folder, appNames.restored))))

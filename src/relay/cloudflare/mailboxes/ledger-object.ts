@@ -28,7 +28,9 @@ import type { RelayContext } from '../runtime/context.ts'
 import type { Bindings, ObjectState, ObjectStorage } from '../runtime/types.ts'
 
 /**
- * The bytes that a mailbox may use. `payer` stands for the address whose quota they count against.
+ * The bytes that a mailbox may use. `payer` identifies the IP address whose quota they count
+ * against. They also count against the whole relay's, whose totals are kept under the payer
+ * `everybody`.
  */
 export interface Reservation {
   readonly payer: string
@@ -93,7 +95,8 @@ export class LedgerObject {
     }
     const { payer, shortage } = checkQuotas(this.#limits, others, change)
     if (shortage !== undefined) return shortage
-    // The append may still fail, so what is stored now stays covered too.
+    // `change` has the mailbox's usage before and after an append. The append may still fail, so
+    // the reservation covers the larger of the two.
     const neededBytes = Math.max(storedBytesOf(change.before), storedBytesOf(change.after))
     const allowedBytes = Math.min(
       this.#limits.storedBytesMax - others(everybody).bytes,

@@ -80,16 +80,20 @@ export function handlers(
       refusalReasons.set(peer, refusal.reason)
       return { admit: false, code: refusal.code, message: refusal.message }
     }
-    // A hello may bring the sender's list of members, and news of a restore. Only a client takes
-    // those from a hello, and only from a server's.
+    // A hello may bring the sender's list of members, and news of a restore. Only a client uses
+    // those, and only if the sender is a server. In all other cases the greeting is stored with an
+    // empty list.
     const takesMembers = ringPeer.gate.isClient && validated.greeting.member.durable
     greetings.set(peer, takesMembers ? validated.greeting : { ...validated.greeting, members: [] })
     if (takesMembers) passOnRestore(validated.greeting)
     return { admit: true }
   }
   /**
-   * Passes on the news, in a server's hello, that the servers were restored from a backup. The
-   * hello gives the backup's times as ages, which here become times of this peer's clock.
+   * Passes on the news, in a server's hello, that the servers were restored from a backup.
+   * `lostSpansMs` has the starts and ends of the spans of time whose writes the restores have lost.
+   *
+   * Two peers' clocks may differ. So the hello gives those times, and the backup's, as ages ("an
+   * hour ago"), which here become times of this peer's clock.
    */
   const passOnRestore = (greeting: Greeting): void => {
     const { restoredAtMs: atMs, backupAgeMs = 0, lostAgesMs = [] } = greeting
@@ -145,6 +149,7 @@ export function handlers(
     else if (code === 'ERR_NOT_ADMITTED') tickets?.onRefused()
   }
   return {
+    // In these four handlers, the last argument is `isForwarded`.
     hello: dialler => ownHello(dialler, false),
     helloForwarded: client => ownHello(client, true),
     admit: (peer, hello) => admit(peer, hello, false),

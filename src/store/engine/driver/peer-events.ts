@@ -11,7 +11,10 @@ type Listener<Name extends keyof PeerEvents> = (event: CustomEvent<PeerEvents[Na
 type AnyListener = ((event: Event) => unknown) | { handleEvent(event: Event): unknown }
 
 interface Registration {
-  /** Changes when the listener is removed and added again. */
+  /**
+   * Lets a dispatch notice that a listener was removed meanwhile, even if it was then added again.
+   * Adding it twice, without a removal in between, keeps the identity.
+   */
   readonly identity: symbol
   readonly once: boolean
   /** Stops listening to the signal that would remove the listener. */
@@ -98,6 +101,7 @@ export class PeerEventEmitter {
   }
 
   #report(name: string, error: unknown): void {
+    // Reporting a failed listener of `error` would call that listener again, without end.
     if (name === 'error') return
     this.emit('error', {
       code: 'ERR_INTERNAL',

@@ -5,8 +5,9 @@
  * like the bytes.
  *
  * A *cursor* is a boundary between two names, such as the point where the next page of a range
- * begins. It is written as the lowest name on the boundary's upper side. So going forwards, the
- * cursor after "b" is "b\0", the lowest name above "b". Going backwards, it is "b" itself.
+ * begins. It is written as a string: the names that are less than it lie on one side, and all
+ * others on the other side. Going forwards, the cursor after "b" is "b\0", the lowest name above
+ * "b". Going backwards, the names after "b" are those less than "b", so the cursor is "b" itself.
  */
 
 export interface Order {
@@ -19,7 +20,7 @@ export interface Order {
   after(name: string): string
 }
 
-/** Sorts after every name, because it is no byte. */
+/** Sorts after every name, because the characters of a name are at most 0xff. */
 const aboveAll = '\u0100'
 
 export const forwards: Order = {

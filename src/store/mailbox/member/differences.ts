@@ -2,16 +2,17 @@
  * Finds the entries of this device's replica (`local`) that must be uploaded to a *mailbox*, the
  * encrypted log of a group's data at a relay. An *entry* is all that either side has of one key.
  * The replica has merged the mailbox before, and `known` lists what the mailbox holds. So where the
- * two differ, the replica's entry is the newer one, whoever has written it.
+ * two differ, the replica's entry is the newer one. It is uploaded even if another member has
+ * written it.
  *
- * An entry is identified by its *place*, the ring position of its key. A place is *dirty* if either
- * side has changed there, and *pending* once a read has shown a difference. Both sets are in
- * memory. So each start scans all keys once, unless the replica's hash is still the one that was
- * stored when both sides were last equal (`checkpoint.ts`).
+ * An entry is identified by its *place*, the ring position of its key. A change on either side
+ * marks its place as *dirty*. `refresh` reads the dirty entries, compares their hashes with the
+ * mailbox's, and queues those that differ as *pending*. The upload takes them from `pending`, and
+ * calls `settled` for each.
  *
- * A change on either side marks its place as dirty. `refresh` reads the dirty entries, compares
- * their hashes with the mailbox's, and queues those that differ as pending. The upload takes them
- * from `pending`, and calls `settled` for each.
+ * The dirty and the pending places are only in memory. So each start scans all keys once, unless
+ * the replica's hash is still the one that was stored when both sides were last equal
+ * (`checkpoint.ts`).
  */
 import { compareBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isDeleted } from '../../../dynamo/core/versions/record.ts'
@@ -28,8 +29,8 @@ export interface PendingEntry extends EntryRef {
 
 /**
  * Up to this many of the latest changes are uploaded first, so that a user's edit overtakes a
- * backlog. More changes at once are an import, whose last entries are no more urgent than its
- * first.
+ * backlog. The number is small, because many changes at once come from an import, whose last
+ * entries are no more urgent than its first.
  */
 const recentPlacesMax = 64
 const noKey: Uint8Array = new Uint8Array(0)
@@ -142,6 +143,7 @@ export class Differences {
     this.#dirty.clear()
     // A pending entry that has changed again leaves its queue, and is compared anew.
     if (this.pendingCount > 0) for (const { place } of dirty) this.settled(place)
+    // A ref has a hash only if the replica's hash is known without a read. Any other must be read.
     const mayDiffer = ({ place, hash }: EntryRef): boolean =>
       hash === undefined || hash !== contents.live.get(place)?.hash
     // The entries are sorted by key. A segment then compresses better, and the device that
@@ -187,9 +189,10 @@ export class Differences {
    * time, this forgets the checkpoint, and throws to end the present sync with the mailbox. The
    * next sync then downloads the whole mailbox again, which brings the entry back.
    *
-   * An entry that is missing even then is a grave (the remains of a tombstone) that this device has
-   * no space for. It is dropped from `contents`, this device's index of the mailbox, so that the
-   * download is not repeated for ever.
+   * While `#lostPlace` is set, that download has been made and has not brought the entry back. Any
+   * entry that is missing then is taken for a grave (the remains of a tombstone) that this device
+   * has no space for. It is dropped from `contents`, this device's index of the mailbox, so that
+   * the download is not repeated for ever.
    */
   #recoverLost(place: string, contents: Contents): void {
     if (this.#lostPlace !== undefined) return contents.drop(place)

@@ -44,7 +44,7 @@ export class TabLink implements EngineLink {
     ...input: InputOf<Name>
   ) => AnswerOf<Name>
   readonly #tab: Tab
-  /** The events that the leader sends to this tab. */
+  /** The names of the events that this tab has asked the leader to send. */
   readonly #listening = new Set<string>()
   #ring: Ring | undefined
 
@@ -102,6 +102,8 @@ export class TabLink implements EngineLink {
       this.#listening.delete(name)
       unheard.abort()
     }
+    // The call lasts until its signal aborts. `attempt` returns the callback through which the
+    // leader reaches this tab.
     this.#tab.unawaited(
       this.#tab.calls.run('listen', [name], { signal: unheard.signal, attempt: () => tell })
     )
@@ -110,8 +112,7 @@ export class TabLink implements EngineLink {
   /**
    * The live sync state of a *scope*, which here is one key, one list or the whole peer. A follower
    * reads its own copy (`tab.sync`). The leader reads its peer, and is also told of changes by the
-   * call `sync`. If a snapshot has shown a state that the peer has not reported, the leader polls
-   * until the two agree.
+   * call `sync`. It may also have to poll (`recheckLater`).
    */
   sync(scope: CheckedScope): Live<SyncState> {
     const tab = this.#tab

@@ -22,8 +22,8 @@ export interface CountedPeer {
   readonly run: Run
   readonly outbox: Outbox
   /**
-   * The calls that are not in the outbox yet. A batch first reads all its keys, and only then
-   * enters it.
+   * The calls that are not in the outbox yet. For example, a batch reads all its keys before its
+   * writes enter the outbox.
    */
   readonly sync: Pick<SyncStates, 'underWay' | 'stillUnderWay'>
 }
@@ -71,6 +71,7 @@ export class UnsentWork {
     const { total } = this
     const refusedWrites = sum([own, ...others], peer => this.#refusedOf(peer).length)
     const refused = refusedWrites + sum(this.#parts, part => part.refused)
+    // In the details, `keys` equals `total`, and `writes` is the count without the parts.
     const details: Record<string, number> = { total, keys: total, refused, writes: this.#keys }
     for (const part of this.#parts)
       details[`${part.kind}s`] = (details[`${part.kind}s`] ?? 0) + pendingCountOf(part)
@@ -113,6 +114,11 @@ export class UnsentWork {
     return reasons
   }
 
+  /**
+   * Counts the keys that would be lost with one peer: those of its undelivered writes and its calls
+   * under way, and any others of which it may have the only copy. `peerIds` are all peers that the
+   * sign-out deletes, so a copy at one of them does not count as safe.
+   */
   #keysAtRisk({ run, outbox, sync }: CountedPeer, peerIds: readonly PeerId[]): number {
     const names = new Set([...outbox.entries.undelivered().map(nameOf), ...sync.underWay()])
     const inOutbox = [...names].filter(name => !this.#keysOfParts.has(name)).length

@@ -143,8 +143,8 @@ export class LocalView {
 
   /**
    * Loads the index of the cache. A full replica needs no cached copies, so it then deletes any
-   * that it finds: those of release 0.8.0 and before, and those from a time when this device had no
-   * weight.
+   * that it finds: those of release 0.8.0 and before, and those from a time when this device had
+   * the weight 0 in the ring, and so owned no keys.
    */
   async load(): Promise<void> {
     await this.cache.load()
@@ -223,9 +223,9 @@ export class LocalView {
   }
 
   /**
-   * True if the replica here counts as the whole list. That of a device does not: a device is often
-   * away, and then gets new writes before those that it has missed. A device relies on its complete
-   * spans instead.
+   * True if the replica here can be trusted to have every item of the list. A device's replica
+   * cannot, if the list has other owners. A device is often away, and on its return may get new
+   * writes before those that it has missed. It relies on its complete spans instead.
    */
   isReplicaWhole(list: Uint8Array): boolean {
     // All items of a list have the same owners, so a made-up item stands for the list.
@@ -248,6 +248,8 @@ export class LocalView {
     }
     const confirmed = inMemory ?? answer
     this.keep(key, confirmed, isHere === true && hasAll(answer, confirmed))
+    // The outbox hears what the owners have answered, without the hinted copy, which some owner
+    // lacks.
     this.overlay.confirmed(key, record)
     return confirmed
   }
@@ -274,8 +276,9 @@ export class LocalView {
   }
 
   /**
-   * Stores the confirmed state of a key as a cached copy, unless the replica has it. That a key is
-   * absent is stored too, because a replica of some keys has no row to say so.
+   * Stores the confirmed state of a key as a cached copy, unless the replica has it. An absent key
+   * gets a cached copy too, an empty one. The replica has no row for such a key, and a missing row
+   * could also mean that this device has never read it.
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
     this.#outdateDiskReads(key)
@@ -288,9 +291,10 @@ export class LocalView {
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
   confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
-    // A sibling may be hidden only because another sibling lists it as superseded. An
-    // acknowledgement may lack that list, so the list is carried over, or the old value would be
-    // shown again.
+    // A replaced value can stay in a record, as the second dot of a retried write does. It is then
+    // hidden only because a newer sibling lists it as superseded. Say that Ada overwrites that
+    // newer sibling, and `written` lacks its list. The replaced value would show again, so the list
+    // is carried over from the record in memory.
     const record = withHiddenWritesNamed(written, this.#inMemory(key))
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
@@ -332,15 +336,17 @@ export class LocalView {
 
   /** Call when the replica has stored a change of the key. */
   replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
-    // The item is new, and this device may have missed other new items around it.
+    // The item is new, and this device may have missed other new items around it. So the cache's
+    // complete span must be cut short too, which is why `isInReplica` is passed as false.
     if (!hasValue(before) && this.#mayMissWrites(key)) this.recordArrival(key, record, false)
     // The cached copy is deleted only once the replica has all of its writes. A lagging replica may
     // get one write and still lack another that the user has seen, which would vanish from her
     // screen with the cached copy.
     if (this.cache.mayHave(key) && this.#dependencies.protocol.holds(key))
       void this.cache.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
-    // The cached copy says that the key was absent, but this write has arrived since. If the copy
-    // stayed, a read could conclude from it that the write has been deleted (`wasDeletedBy`).
+    // The cached copy says that the owners had no such key, but this write has arrived since. Reads
+    // take a replica's record for deleted if the owners have reported its key absent well after the
+    // time of its write. A write that was made offline may be that old, so the copy must go.
     else if (this.cache.isAbsent(key)) this.cache.forget(key)
     for (const watch of this.watchesOf(key)) watch.replicaStored(key, record)
   }

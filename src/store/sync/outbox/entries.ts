@@ -5,9 +5,9 @@
  * started.
  *
  * The *outbox* is the device's queue of its own writes. An entry there is `waiting` to be sent,
- * `held` (acknowledged, but by no durable peer), `delivered` or `refused` (`entry-state.ts`). Its
- * `batch` is 0 unless it is of a batch with both puts and deletes, whose deletes must wait for the
- * puts.
+ * `held` (acknowledged, but by no durable peer), `delivered` or `refused` (`entry-state.ts`). If
+ * one `peer.batch()` has both puts and deletes, its deletes must wait for its puts. Its entries
+ * then share a number, `batch`, which is 0 for all other entries.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert } from '../../../dynamo/core/errors.ts'
@@ -150,7 +150,7 @@ export class Entries implements OwnWrites {
     return this.#byKey.size === 0 ? none : this.of(toMapKey(key))
   }
 
-  /** The unsent edits that contain this one. */
+  /** The later, unsent edits that were made to this entry's value, and so contain its change. */
   builtOn(entry: OutboxEntry): readonly OutboxEntry[] {
     return this.of(entry.name).filter(other => other.isBuiltOn(entry))
   }
@@ -198,7 +198,8 @@ export class Entries implements OwnWrites {
 
   /**
    * Gives a waiting entry its *rebased* form, in which its user's change is applied to the owners'
-   * present value. Later edits that contain the entry still supersede it under its new request id.
+   * present value. That gives it a new request id. A later edit that contains the entry must still
+   * supersede it, so the new id is added to that edit's `follows`, the requests that it has seen.
    */
   rewrite(
     entry: OutboxEntry,
@@ -239,13 +240,15 @@ export class Entries implements OwnWrites {
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
     for (const entry of this.ofKey(key)) {
-      // The owners may have a write whose acknowledgement has not come. Its entry notes that
-      // write's dot, the *echo*, from any record that shows it. Say that Ada reloads, and only her
-      // cached copy still shows her write. Then a record arrives in which Ben has deleted it.
-      // Without the echo, her device could not tell that his delete covers her write, and would
-      // show the write again.
+      // The owners may have a write whose acknowledgement has not come, so its entry lacks the dot.
+      // The entry therefore takes that dot, its *echo*, from any record that shows the write. Say
+      // that a read shows Ada's write, and a later record shows that Ben has deleted it. His delete
+      // covers her write by its dot. Without the echo, her device could not see that, and would
+      // show her write again.
       entry.recordEcho(confirmed)
       const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
+      // If a delivered write is on top, its entry is all that the screen has of it. The outbox must
+      // know that, because it otherwise hides old delivered writes.
       if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
       if (isOnTop) record = entry.onTopOf(record)
     }
@@ -258,8 +261,9 @@ export class Entries implements OwnWrites {
   }
 
   /**
-   * The keys of a list that have own writes. That includes writes which are too old to show: a
-   * watch may still show such a write, and drops it when the outbox is asked about its key.
+   * The keys of a list that have own writes. That includes writes which are too old to show. A
+   * watch may still have such a write on the screen. With its key listed here, the watch looks at
+   * the key again, and drops the write.
    */
   keys(list: Uint8Array, span: Span = spanOf({ list })): Iterable<Uint8Array> {
     const keys: Uint8Array[] = []

@@ -48,7 +48,8 @@ export function unsentOutcome(
 
 /**
  * The outcome of a write that was never acknowledged, but that a read has found at the key's
- * owners. The device has cached that read, so the entry needs no real dot, and leaves the outbox.
+ * owners. The device has cached the record that it has read, which shows the write under its real
+ * dot. So the entry leaves the outbox, and a provisional dot is enough for this outcome.
  */
 export function foundOutcome(dependencies: Dependencies, entry: OutboxEntry): PutOutcome {
   const found = {
@@ -63,7 +64,12 @@ export function foundOutcome(dependencies: Dependencies, entry: OutboxEntry): Pu
 
 /**
  * The outcome of a write that is on this device's disk. `request` is the request id of the caller's
- * write. It differs from the entry's own id if this entry has taken the place of that write.
+ * write. It differs from the entry's own id if the outbox has replaced the caller's write by a
+ * later one, for which the caller now waits.
+ *
+ * The outcome names this device as the coordinator, and as the only peer that has acknowledged. If
+ * some peer has acknowledged the entry already, it has a `receipt`, whose dot is used. The write
+ * counts as `durable` only once it is delivered and a server has it.
  */
 export function storedHereOutcome(
   dependencies: Dependencies,
@@ -82,10 +88,12 @@ export function storedHereOutcome(
     mayHaveHappened: true,
     request,
     dot: (request === entry.request ? receipt?.dot : undefined) ?? provisionalDot(request),
+    // A stamp is the logical time of the dot's actor. Without a receipt it is the lowest, 1.
     stamp: receipt?.stamp ?? 1,
     wallTime: hybridTime(entry.madeAtMs, []),
     coordinator: self,
     acknowledged: [self],
+    // A device that is no owner is reported like a fallback, which holds the write for the owners.
     hinted: owners.includes(self) ? [] : [self],
     durable:
       entry.stage === 'delivered' &&

@@ -34,11 +34,17 @@ export interface ShownItem {
 
 /** What a tab needs, beside the records of a patch, to build the results that the app sees. */
 export interface RecordReader {
-  /** The peer ids of the members that wrote the records' siblings, by replica id. */
+  /**
+   * The peer ids of the members that wrote the records' siblings. A sibling names its writer only
+   * by a replica id, at the start of its request id, so that is the map's key.
+   */
   readonly writers: ReadonlyMap<string, string>
   /** The cluster's key for turning a record's vector clock into a context token for the app. */
   readonly seal: Pick<ContextSeal, 'cluster' | 'tag' | 'key'>
-  /** True for records that were read from the database before the peer ran. */
+  /**
+   * True for records that were read from the database before the peer ran. Their contexts are made
+   * without the servers' time, which the others have (`peer/mirror/`).
+   */
   readonly isEarly: boolean
 }
 
@@ -94,8 +100,8 @@ export interface RangePatch {
   /** The names of the items that were deleted, or have left the window. */
   readonly removed: readonly string[]
   /**
-   * `undefined` while more patches of the same change follow. Nothing of it is to be shown before
-   * the last one.
+   * `undefined` while more patches of the same change follow. The tab must not show any part of the
+   * change before it has the last patch.
    */
   readonly view: RangeState | undefined
 }
