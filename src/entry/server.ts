@@ -57,7 +57,8 @@ export type {
 export function startServer<
   Extra = void,
   const Rules extends AppRules | undefined = undefined,
-  // Options that several servers share may be typed without rules, and then so are their jobs.
+  // An options object that several servers share may have a type without the app's rules. Its jobs
+  // are then typed without rules too, so `JobRules` may be `undefined`.
   JobRules extends Rules | undefined = Rules
 >(options: ServerOptions<Extra, Rules, JobRules>): Promise<AppServer<Extra, Rules>> {
   const host = {
@@ -71,8 +72,9 @@ export function startServer<
 
 /**
  * Erases users, for a back end that mounts its own handlers, and answers `dynamesh erase`.
- * `startServer` does that by itself. Call it in each back end, and give `sessions.login` to your
- * other handlers, because that refuses an erased user. Throws `ERR_OPTIONS`.
+ * `startServer` does that by itself. Call `serveUsers` in each back end. Give `sessions.login` to
+ * your other handlers in place of your own login, because `sessions.login` refuses an erased user.
+ * Throws `ERR_OPTIONS`.
  *
  * @example const erasingUsers = serveUsers(peer, { sessions, files: handle, teams: teamServer })
  */
@@ -87,11 +89,12 @@ export function serveUsers(peer: Peer, options: ServeUsersOptions): UserServer {
  * the entry refers to stay, so read it and its `conflicts` first, and delete them with
  * `mesh.files.delete`. If `eraseEntry` rejects, call it again. `peer` is that of the back end.
  *
- * As `collection`, pass the very list that has the entry, such as `team.visits.in('2027-03')`. The
- * call may take four seconds. The entry's rows in the lists of the option `derived` go too, and a
- * hook on such a list may still get the deleted row. If you call `derive` yourself, erase each row
- * as well. What an action, a hook or a job has copied into a plan or a step's result can stay for
- * 60 days.
+ * As `collection`, pass the exact list that has the entry, with its scope, such as
+ * `team.visits.in('2027-03')`. The call may take four seconds, because it waits for history records
+ * that are still being written, and erases those too. The entry's rows in the lists of the option
+ * `derived` go too, and a hook on such a list may still get the deleted row. If you call `derive`
+ * yourself, erase each row as well. What an action, a hook or a job has copied into a plan or a
+ * step's result can stay for 60 days.
  *
  * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
  *

@@ -22,9 +22,9 @@ export type FileReference = {
   /** The size of the file in bytes, as it was added. */
   readonly size: number
   /**
-   * Its media type if no browser runs scripts in it, and else `application/octet-stream`. Only
-   * common types of images, sound and video, and plain text, keep their type. HTML and SVG could
-   * run scripts in your origin.
+   * The file's media type. Common types of images, sound and video, and plain text, are kept. Every
+   * other type becomes `application/octet-stream`, because a file such as HTML or SVG could run
+   * scripts in your origin.
    */
   readonly type: string
   /** The hash of the stored bytes. */
@@ -117,7 +117,7 @@ export function checkedReference(reference: unknown): FileReference {
   }
 }
 
-/** Each part of a value that has the path and the hash of a file. */
+/** Searches a value at any depth for references: objects with a file's `path` and `hash`. */
 export function* referencesIn(value: unknown): Iterable<Pick<FileReference, 'path' | 'hash'>> {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
   const { path, hash } = value as Record<string, unknown>
@@ -159,6 +159,7 @@ export function mustFit(size: number, fileBytesMax: number): void {
     )
 }
 
+/** The error for an absent file, which says that it was deleted, or else is not uploaded yet. */
 export function missingError(isDeleted: boolean): StoreError {
   return isDeleted
     ? new StoreError('ERR_NOT_FOUND', 'The file was deleted.', { details: { isDeleted } })

@@ -22,8 +22,9 @@ export function browserRecords(location: string): IndexRecords {
   let connection: Promise<IDBDatabase | undefined> | undefined
   let isClosed = false
   /**
-   * Returns the connection, or `undefined` if there is no database. Only a write passes
-   * `mayCreate`, so the database of the indexes never exists before that of the peer's storage.
+   * Returns the connection, or `undefined` if there is no database. Only a write sets `mayCreate`.
+   * A read may come before the peer has created its own storage, and must not create the database
+   * of the indexes ahead of it.
    *
    * A connection that was closed is not replaced. If Ada signs out in another tab, that tab deletes
    * the database, and this tab must not create her indexes anew.

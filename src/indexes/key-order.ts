@@ -19,7 +19,10 @@ export interface Span {
 const tags = { null: 'a', false: 'b', true: 'c', number: 'd', string: 'e' } as const
 /** It sorts after the first character of every part. */
 const afterTags = 'f'
-/** Ends a text. It sorts below all characters of one, so "ab" comes before "abc". */
+/**
+ * Ends a string part. It sorts below every character inside such a part, so "ab" comes before
+ * "abc".
+ */
 const textEnd = '\x01'
 const escape = '\x02'
 /** Ends the key in a row. It sorts below all tags, so a key comes before those that extend it. */

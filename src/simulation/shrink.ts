@@ -7,8 +7,9 @@
  * 2002).
  *
  * A run's faults are numbered, and its option `only`, the *selection*, names those that may happen.
- * Faults of messages have no number, and are selected by their kind's name. Each fault has its own
- * random generator, so leaving one out does not change what the others draw.
+ * The faults that hit single messages in the network, such as loss, are not in the schedule and
+ * have no number. The selection names their whole kind instead. Each fault has its own random
+ * generator, so leaving one out does not change what the others draw.
  */
 import type { FaultSelection } from './run/run-profile.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'

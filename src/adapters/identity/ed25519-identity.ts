@@ -17,8 +17,9 @@ import type { Identity, Verifier } from '../../dynamo/ports/identity.ts'
 const seedBytes = 32
 const signatureBytes = 64
 
-// The first use of the curve builds tables of points. The default window of 6 bits makes them nearly
-// three times as large, which holds a page for 50 ms and does not pay off for a few signatures.
+// The first use of the curve builds tables of points, and this sets their window to 4 bits. With
+// the default of 6 bits the tables are nearly three times as large. Building those blocks a page
+// for 50 ms, which does not pay off for a few signatures.
 ed25519.Point.BASE.precompute(4)
 
 /** Builds the table that the first check of a signature would otherwise have to build. */

@@ -3,8 +3,9 @@
  * describes the log and the *pages*, the records of sorted rows.
  *
  * A checkpoint goes through the logged keys in their order and writes their rows into pages, a few
- * pages in each transaction. Then it deletes the entries that were there when it began. It may stop
- * anywhere: the log still has every change, and is newer than the pages.
+ * pages in each transaction. Then it deletes the entries that were there when it began, except for
+ * the newest of them. It may stop anywhere: the log still has every change, and is newer than the
+ * pages.
  *
  * `indexeddb-database.ts` appends an entry for each commit, and advances the checkpoint in *steps*
  * between commits. A row's `text` is its key as a string. Each entry also has the `total`, which is
@@ -64,7 +65,7 @@ interface Checkpoint {
   readonly isOverdue: boolean
 }
 
-/** Calls must not overlap. */
+/** The log's state in memory, and its checkpoints. Each call must end before the next begins. */
 export class WriteAheadLog {
   /** The changes that may not be in the pages yet, by key. `undefined` is a deletion. */
   readonly rows: Map<string, Uint8Array | undefined> = new Map()
@@ -217,9 +218,9 @@ export class WriteAheadLog {
 }
 
 /**
- * Fences the previous *opener*, which is the tab that had the database open before: adds an empty
- * entry under the next number, so that the opener's next append fails. Returns the entry that was
- * the last.
+ * Fences off the tab that had the database open before. It adds an empty entry under the log's next
+ * number. That tab would use the same number for its next append, which then fails because the key
+ * exists. Returns the entry that was the last before the empty one.
  */
 export async function seal(log: IDBObjectStore): Promise<LogRecord> {
   const last = await resultOf(log.openCursor(null, 'prev'))

@@ -1,11 +1,11 @@
 /**
- * The HTTP client of an *album*, which holds a group's files at a relay, beside its mailbox. A
- * *statement* is a member's signed declaration of the files that the group uses. The relay is not
- * trusted, so each answer is checked.
+ * The HTTP client of an *album*, which holds a group's files at a relay, beside its mailbox. The
+ * relay is not trusted, so each answer is checked.
  *
- * A member's device uses it to upload a file in parts, to download one, and to declare a statement,
- * which tells the relay which files it must keep. Each request that writes is signed with the
- * group's `keys`. A file's name ends with its size, which `bytesOfName` reads.
+ * A member's device uses it to upload a file in parts, to download one, and to declare a
+ * *statement*. That is a signed list of the files that the group uses, and that the relay must
+ * therefore keep. Each request that writes is signed with the group's `keys`. A file's name ends
+ * with its size, which `bytesOfName` reads.
  */
 import { boundedFetch, type Answer, type BoundedRequest } from './bounded-fetch.ts'
 import { systemClock } from '../system/system-clock.ts'

@@ -1,8 +1,8 @@
 /**
  * Reports a device's actions to its peer as a `DevicePart`: a sync state, the counts of waiting and
  * refused actions, and their problems. A `DevicePart` is a component with unsent work of its own,
- * which counts in the device's overall sync state. The *inbox* is the entry in which a device
- * queues its actions.
+ * which counts in the device's overall sync state. A device queues its actions in its *inbox*,
+ * which is one stored value under `inboxKey`.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -100,7 +100,8 @@ function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Pr
     id,
     kind: 'action',
     action,
-    // A rule's reason is the app's own text for its users.
+    // If a rule has refused the action, the reason is the app's own text for its users. It is shown
+    // as it is, and so is the reason of an abandoned action. Other codes get a fixed text.
     reason: code === 'rule' || code === 'abandoned' ? reason : reasons[code],
     error: new StoreError(
       'ERR_FORBIDDEN',

@@ -8,9 +8,9 @@
  *
  * 1. A row has the version of the team state that it shows, and never replaces a row of a higher
  *    version. So a stalled back end undoes no later change.
- * 2. When Ben gains access, the team's list is written before his own. When he loses access, it is
- *    written after his own, and after his tickets are renewed. So no ticket gives him more access
- *    than the other members see in the team's list.
+ * 2. When Ben gains access, the team's list is written first, and then his own list. When he loses
+ *    access, his own list is written first, then his tickets are renewed, and the team's list comes
+ *    last. So no ticket gives him more access than the other members see in the team's list.
  * 3. Settling is idempotent. So the remedy for a crash is to settle again.
  *
  * A *row* is an entry of one of those lists, and a row with only a `version` is a tombstone. The
@@ -71,7 +71,10 @@ interface UserRoles {
   readonly listedRole: string | undefined
   /** Her role in the team state. */
   readonly role: string | undefined
-  /** True if the caller wants her rows written anyway, as an attempt may have stopped halfway. */
+  /**
+   * True if her rows must be written even if the team's list looks right. An earlier run may have
+   * stopped after it had written only one of them.
+   */
   readonly isForced: boolean
 }
 
@@ -342,9 +345,10 @@ export class Memberships {
     if (founder === undefined || founded === undefined) return
     const list = userListOf(this.peer, founder)
     const { version: present = 0 } = (await list.get(generationId, this.strict)).value ?? {}
-    // `founded` is the generation in the team's id, and `present` is the founder's own. Her page
-    // chooses the id, so `founded` may lie in the future. Her grant would cover the team once she
-    // reached that generation, even after a removal. So her generation is moved past it now.
+    // `founded` is the generation in the team's id, and `present` is the founder's own. Ada's page
+    // chooses the id, so `founded` may be a generation that she has not reached yet. If Ben removed
+    // her from the team and she reached that generation later, her ticket would let her in again.
+    // So her generation is moved past `founded` now.
     const keepsGeneration = present === founded && roles.get(founder) === this.rules.founderRole
     if (keepsGeneration || present > founded) return
     await this.endGeneration(founder, founded)

@@ -27,7 +27,10 @@ export function earlyRows<Value>(rendered: Rendered<Value>): EarlyRows<Value> {
 /** An id as a binary string of its UTF-8 bytes, which sorts in the order of the stored list. */
 const nameOf = (id: string): string => toMapKey(utf8(id))
 
-/** An edited row keeps the conflicts of the fields that the edit leaves alone, as its entry will. */
+/**
+ * Makes the row for an edited value. A field keeps its conflicts if the edit has left its shown
+ * value alone. The peer will do the same when it applies the edit to the stored entry.
+ */
 function edited<Value>(id: string, value: Value, old: Entry<Value> | undefined): Entry<Value> {
   const kept = Object.entries<Conflicts[string]>(old?.conflicts ?? {}).filter(([, conflicts]) =>
     conflicts?.every(({ path, shown }) => isSameValue(valueAt(value, path), shown.value))

@@ -15,9 +15,12 @@ export interface Account {
   readonly user: string
   /** The public half of the cluster's key. */
   readonly authority: string
-  /** The cluster's name. Only `startServer` tells it. */
+  /** The cluster's name. The answer has it only if the back end runs `startServer`. */
   readonly cluster?: string | undefined
-  /** The time at which that key was made. Only `startServer` tells it, and only if it knows. */
+  /**
+   * The time at which that key was made. The answer has it only if the back end runs `startServer`,
+   * and knows that time.
+   */
   readonly keyMadeAtMs?: number | undefined
 }
 
@@ -93,8 +96,8 @@ export class AppServer {
     if (answer === undefined || answer.response.status === 401) return undefined
     const { status } = answer.response
     const { fields } = answer
-    // The fields are checked, because the page of a hotel's network, or of a single-page app
-    // without the handler, is a 200 too.
+    // The status 200 does not prove that the handler has answered. A hotel's captive portal answers
+    // 200 too, and so does a single-page app without the handler. So the fields are checked.
     if (status === 200 && names.every(name => typeof fields[name] === 'string'))
       return fields as Record<Name, string>
     if (method === 'GET' && isUnauthenticated(answer, url)) return undefined
@@ -144,7 +147,7 @@ function mixedContentHint(url: string): string {
     : ''
 }
 
-/** Picks the fields that only `startServer` tells. */
+/** Picks the fields that an answer has only if the back end runs `startServer`. */
 export const serverIn = ({
   cluster,
   keyMadeAtMs

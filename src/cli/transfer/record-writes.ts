@@ -23,7 +23,8 @@ export function writesOf(
   format: EntryFormat | undefined
 ): readonly KeyWrite[] {
   const stored = valuesOf(siblings)
-  // A record that names no expiry keeps that of the stored value. 0 means that there is none.
+  // A record that names no expiry keeps that of the stored value. `keptExpiryMs` gives 0 if the
+  // stored value has no expiry either.
   const expiresAt = record.expiresAt ?? (keptExpiryMs(siblings) || undefined)
   const asWrites = (values: readonly Uint8Array[]): readonly KeyWrite[] =>
     values.map(value => ({ key, context, value, expiresAt }))
@@ -39,8 +40,9 @@ export function writesOf(
   const { value, error } = format.read(siblings)
   if (error !== undefined)
     throw bad('the model cannot read what is stored there; fix that with `dynamesh put --resolve`')
-  // An entry that already broke its schema when it was exported is written without the schema.
-  // `losers` are its exported conflicts, which are added after the edit.
+  // `hasIssues` marks an entry that already broke its schema when it was exported. The import does
+  // not check it against the schema. `losers` are the values of the entry's exported conflicts,
+  // which are added after the edit.
   const editor = record.hasIssues === true ? format.unchecked() : format
   const edited = editor.edit(siblings, format.completed(record.entry, value))
   // `edit` and `withConflicts` each return `undefined` if they have nothing to change.

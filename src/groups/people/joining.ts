@@ -59,7 +59,10 @@ export function isJoining(group: KnownGroup): boolean {
   return link.announced === undefined
 }
 
-/** Ends the joining once a mailbox has the writes of `peer`, among which must be its card. */
+/**
+ * Call this after `peer` has written the newcomer's card. It waits until a mailbox has all writes
+ * of that peer, and then marks the card as sent, which ends the joining.
+ */
 export async function awaitCardSent(
   host: PeopleHost,
   group: KnownGroup,
@@ -78,10 +81,12 @@ export async function awaitCardSent(
 }
 
 /**
- * Sends the newcomer's card straight to the mailbox, without a running peer, unless the peer has
- * already written a card. A mailbox is a log of encrypted *segments*, and the card gets its own. On
- * a slow connection a first visit shows the group's data seconds before the peer's code has loaded,
- * and a user who only takes a quick look would leave without having joined.
+ * Sends the newcomer's card straight to the mailbox, without a running peer. On a slow connection,
+ * Ben's first visit shows the group's data seconds before the peer's code has loaded. If he only
+ * took a quick look, he would otherwise leave without having joined.
+ *
+ * A mailbox is a log of encrypted *segments*, and the card gets a segment of its own. Nothing is
+ * sent if the peer has already written a card.
  */
 export async function sendEarlyCard(
   host: PeopleHost,

@@ -10,8 +10,10 @@ import type { Live } from '../../store/support/live.ts'
 /** Options of {@link dynameshOptions}. */
 export interface RowOptions {
   /**
-   * Makes one table of these lists of the collection. Each row then has the field `group`. Give
-   * their names, or a collection whose ids are their names: the table then follows that collection.
+   * Shows several scopes of the collection in one table. A scope is the list that
+   * `collection.in(name)` gives, and each row has its scope's name in the field `group`. Pass an
+   * array of the names, or another collection whose ids are the names. In the second case, the
+   * table gains and loses scopes as that collection changes.
    * @default none: the rows are the entries of the collection's own list
    */
   readonly groups?: readonly string[] | Pick<CollectionReads<unknown>, 'live'> | undefined
@@ -23,7 +25,7 @@ export interface RowOptions {
   readonly field?: string | undefined
 }
 
-/** An entry as a row: its `id`, its `group` if there are scopes, and its value. */
+/** An entry as a row: its `id`, its `group` if the option `groups` is set, and its value. */
 export type Row<Value, Options extends RowOptions = RowOptions> = {
   readonly id: string
   /** The entry's `conflicts`. It is never written. */
@@ -41,20 +43,23 @@ export type Row<Value, Options extends RowOptions = RowOptions> = {
 
 /** Why a list, or one entry of it, cannot be read. */
 export interface RowError {
-  /** `undefined` without scopes, and for the collection that names the scopes. */
+  /**
+   * The name of the scope that cannot be read. It is `undefined` if the option `groups` is not set,
+   * or if the error is about the collection that was passed as `groups`.
+   */
   readonly group: string | undefined
   /** `undefined` if the error is about the whole list. */
   readonly id: string | undefined
   readonly error: StoreError
 }
 
-/** What the rows are worth. */
+/** Says whether a table's rows are current and complete. */
 export interface RowsState {
   /** `'owners'` while all lists are current, and `'kept'` while any is this device's copy. */
   readonly from: Source
   /** False while a list is loading or cannot be read, or this device has only a part of it. */
   readonly isWhole: boolean
-  /** Each passes by itself when its cause does. */
+  /** The lists and entries that cannot be read. An error disappears when its cause has gone. */
   readonly errors: readonly RowError[]
 }
 
@@ -66,17 +71,18 @@ export interface RowsUtils {
    */
   readonly state: Live<RowsState>
   /**
-   * Replaces the scopes of a table that was made with an array of them. The rows of the scopes that
-   * stay are not touched.
+   * Replaces the names in the option `groups`, if that option was an array. The rows of the scopes
+   * that stay are not touched.
    *
    * @example cardRows.utils.setGroups(['home', 'work'])
    */
   readonly setGroups: (groups: readonly string[]) => void
   /**
-   * Writes the mutations of this collection that a transaction of your own has. Call it in the
-   * transaction's `mutationFn`. The mutations of `others`, which are tables of the same peer, go
-   * into the same batch, as a move from one table to another needs. The index that `map` passes
-   * in their place is ignored.
+   * Saves the changes that a transaction of your own has made to this table. Call it in the
+   * transaction's `mutationFn`. If the transaction has also changed other tables of the same peer,
+   * pass those as `others`. All changes are then written in one batch, as the move of a row from
+   * one table to another needs. A number in place of `others` is ignored, so this function can be
+   * the callback of an array's `map`.
    *
    * @example createTransaction({ mutationFn: ({ transaction }) => cardRows.utils.acceptMutations(transaction) })
    */

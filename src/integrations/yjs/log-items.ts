@@ -35,7 +35,8 @@ export interface ItemName {
 
 export interface LogRecord {
   /**
-   * A text that differs for every other record, and for this one after it has been written again.
+   * Identifies this record as it is stored now. No other record has the same text. For a record of
+   * one item, the text also changes when the item is written again.
    */
   readonly version: string
   /** `undefined` for an item that something else has put into the log. */
@@ -44,7 +45,10 @@ export interface LogRecord {
   readonly bytes: number
 }
 
-/** Gives the records of one sync names that no other has. */
+/**
+ * Turns Yjs updates into items with unique names. Each *sync*, which connects one open Yjs document
+ * to its stored log, has its own maker, and so its own random `writer`.
+ */
 export class ItemMaker {
   readonly writer: string
   /** The edition is a new, random one, until the sync adopts that of the stored document. */
@@ -73,8 +77,9 @@ export class ItemMaker {
 }
 
 /**
- * The groups are the record, with its generation, edition, writer and number, and then the part and
- * the count of parts. The first digit is the length of the generation.
+ * Parses an item's name. The first capture group is the record's whole name. Within it are the
+ * generation, the edition, the writer and the number. The part and the count of parts follow. The
+ * name's first digit only gives the length of the generation, and is skipped.
  */
 const namePattern =
   /^(\d(\d{0,9})\.(?:([\da-z]{5})(?=[\w-]{8}\.))?([\w-]+)\.(\d+))(?:\.(\d+)\.(\d+))?$/

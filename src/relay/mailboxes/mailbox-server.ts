@@ -4,8 +4,8 @@
  *
  * A *mailbox* is a group's log of encrypted *segments*, and its *listing* is the list of their
  * names. An append may *replace* older segments, which deletes them. A reader who has just listed
- * such a segment may still ask for it, so recently appended segments stay readable in memory for a
- * moment.
+ * such a segment may still ask for it. So the server keeps each appended segment in memory for a
+ * moment, and can serve it from there even if it has been replaced since.
  */
 import { mailboxSegmentBytesMax } from '../../dynamo/core/limits.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -67,8 +67,9 @@ export class MailboxServer {
   }
 
   /**
-   * Resolves to true if `read` would find the segment, without a call to a bucket. With
-   * `orReplaced`, a segment that was just replaced counts too.
+   * Resolves to true if the mailbox lists the segment. The segment itself is not fetched from a
+   * bucket. With `orReplaced`, a segment that was just replaced and is still in memory counts too,
+   * as it does for `read`.
    */
   async hasSegment(id: string, name: string, orReplaced: boolean): Promise<boolean> {
     const names = await this.names(id)

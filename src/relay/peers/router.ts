@@ -47,7 +47,8 @@ export interface RouterHost extends ConnectionHost {
   readonly quota: ByteQuota
   readonly verifier: Verifier
   /**
-   * When more bytes are queued for all peers together, the peer with the longest queue is dropped.
+   * The limit on the bytes that are queued for all peers together. Above it, the peer with the
+   * longest queue is dropped.
    */
   readonly queuedBytesMax: number
   /** The only topic that peers may register under, on a host that has a router for each topic. */
@@ -97,7 +98,10 @@ export class Router {
     }
   }
 
-  /** A refusal is sent on the open WebSocket, because a page cannot read the status of an upgrade. */
+  /**
+   * Takes a new WebSocket, and sends it a challenge or a refusal. A refusal is a message on the
+   * open socket, because a page cannot read the HTTP status of a failed WebSocket handshake.
+   */
   accept(socket: HostSocket, address: string, origin: string | undefined): PeerHandler {
     const nonce = toHex(crypto.getRandomValues(new Uint8Array(16)))
     const reason = this.#checkAdmission(address, origin)
@@ -229,10 +233,10 @@ export class Router {
     // A phone that has changed its network is back before its old connection has timed out, so the
     // new connection replaces the old one.
     //
-    // Both must have signed the same `url`, which is that of the relay that the peer has dialled.
-    // Say that Ada also uses Eve's relay. Eve could pass our challenge on to Ada, register here
-    // with Ada's answer, and so throw Ada out. But that answer has the URL of Eve's relay, so it
-    // replaces nothing.
+    // A peer signs the `url` of the relay that it has dialled, and a connection replaces another
+    // only if both have the same `url`. Say that Ada also uses Eve's relay. Eve could pass our
+    // challenge on to Ada, register here with Ada's answer, and so throw Ada out. But that answer
+    // has the URL of Eve's relay, so it replaces nothing.
     const earlier = this.#topics.find(newcomer, peer)
     if (earlier?.url === url) this.#refuse(earlier.connection, 'replaced')
     const limit = this.#topics.exceededBy(newcomer)

@@ -68,10 +68,7 @@ export class SafetyChecks {
   readonly #dotsByRequest = new Map<RequestId, readonly Dot[]>()
   /** Requests that were coordinated more than once. */
   readonly #repeated = new Set<RequestId>()
-  /**
-   * All that each copy has ever held durably. A *copy* is one peer's record of one key, and the
-   * maps here go by its `copyName`.
-   */
+  /** All that each copy has ever held durably. The maps here find a copy by its `copyName`. */
   readonly #everDurable = new Map<string, CausalContext>()
   /** What each copy says now. */
   readonly #copies = new Map<string, StoredRecord>()
@@ -84,10 +81,9 @@ export class SafetyChecks {
     readonly (readonly [key: Uint8Array, record: StoredRecord])[]
   >()
   /**
-   * The suspects of `#checkWrittenOnce`: writes that a coordinator has sent out, and that seem to
-   * repeat a request which it has written before. The key is the copy and the new dot. The value is
-   * the dot of the *witness*, the stored sibling which shows that the coordinator knew that
-   * request.
+   * The writes that `#checkWrittenOnce` suspects of being a request's second write, and on which
+   * `#checkSentAgain` has yet to decide. The key is the copy and the new dot. The value is the dot
+   * of the stored sibling that has raised the suspicion.
    */
   readonly #writtenAgain = new Map<string, Dot>()
   /** Deletes that at least one peer has reaped. */
@@ -333,9 +329,10 @@ export class SafetyChecks {
   }
 
   /**
-   * Checks the owners' final record of a key. Take all writes that were acknowledged, that the
-   * record has, or that were reaped. The record must hold exactly those of them that no other had
-   * seen, apart from the reaped deletes.
+   * Checks the owners' final record of a key. The candidates are the writes that were acknowledged,
+   * that the record has, or that were reaped. A candidate is superseded if the writer of another
+   * candidate had seen it. The record must hold exactly the candidates that are not superseded,
+   * except that a reaped delete need not be there.
    */
   finalState(key: string, record: WholeRecord): void {
     this.#checkInvented(key, record)
@@ -444,7 +441,10 @@ export class SafetyChecks {
     return peer === this.#damaged() || this.#dropped.has(copyName(peer, bytesOfKey(key)))
   }
 
-  /** True for a write that only one disk held, in a run in which a disk takes damage. */
+  /**
+   * True for a write that only one peer has acknowledged, in a run in which a disk takes damage.
+   * The damaged disk may have had the only copy, so the loss of that write is allowed.
+   */
   #mayBeLost(write: TrueWrite): boolean {
     return this.#damaged() !== undefined && write.acknowledgedBy.size < 2
   }

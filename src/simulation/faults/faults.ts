@@ -157,8 +157,8 @@ export class Faults<Kind extends string = FaultKind> {
       startAgain(cluster, name)
     }
     cluster.time.after(unheardMs, () => evictDeparted(cluster, this.#peerWithLostRecord()))
-    // A peer that is alone evicts nobody, because it cannot tell whether it is cut off itself. So a
-    // second peer is added, or a member that has gone without a word would never be evicted.
+    // A peer that is alone evicts nobody, because it cannot tell whether it is cut off itself. A
+    // member that has vanished would then stay in its view for ever, so a second peer is added.
     if (cluster.vanished.size > 0 && cluster.running().length === 1) cluster.add()
   }
 
@@ -186,8 +186,9 @@ export class Faults<Kind extends string = FaultKind> {
   }
 
   /**
-   * Returns the victim, which is drawn at the first call. The draw favours *tabs*, here the members
-   * that are not durable. The fault `vanish`, in which the victim goes for good, only hits a tab.
+   * Returns the victim, which is drawn at the first call. The fault `vanish`, in which the victim
+   * goes for good, can only hit a *tab*, which here is any member that is not durable. So the draw
+   * favours tabs.
    */
   #victimOf(random: Prng): SimulatedPeer | undefined {
     const stores = this.#cluster

@@ -27,7 +27,10 @@ export interface RestoreOptions {
   readonly newRowMap?: (() => RowMap) | undefined
   /** The time to restore. @default the last moment */
   readonly atMs?: number | undefined
-  /** If true, the accounts are restored as of `atMs` too. Otherwise their latest state is taken. */
+  /**
+   * If true, the app's user accounts, with their passwords and logins, are restored as of `atMs`
+   * too. Otherwise their latest state is taken.
+   */
   readonly takesOldAccounts?: boolean | undefined
   /** If true, the restore skips what is damaged or missing, and reports it as a gap. */
   readonly skipsDamage?: boolean | undefined
@@ -42,7 +45,10 @@ export function throwIfAborted({ signal }: RestoreOptions): void {
   if (signal?.aborted === true) throw new StoreError('ERR_ABORTED', 'Interrupted.')
 }
 
-/** An object that cannot be read may be intact, and skipping it would lose its data. */
+/**
+ * The first advice in each error about damage. An object that cannot be read may still be intact,
+ * and an operator who skipped it at once would lose its data needlessly.
+ */
 export const fixCauseFirst =
   'If a warning has named a cause, such as a permission, fix that and try again.'
 
@@ -144,8 +150,9 @@ export class Replay {
    * and sent no segment.
    */
   #reportSilence(next: Segment, wantedMs: number): void {
-    // The mark `'stopped'` is a clean stop. `'late'` says that the server has run without the
-    // bucket before that segment.
+    // The period lies between the last applied segment and `next`. If the last segment has the mark
+    // `'stopped'`, the server has stopped cleanly there. If `next` has the mark `'late'`, the
+    // server has run without the bucket during the period.
     const { atMs, mark } = this.reached ?? { ...this.#snapshot, mark: undefined }
     // A running server sends several heartbeats within each `takeoverMs`.
     const missedHeartbeats = mark !== 'stopped' && wantedMs - atMs > next.takeoverMs

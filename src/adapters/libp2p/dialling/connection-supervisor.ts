@@ -4,8 +4,8 @@
  * A *target* is a peer, or an address whose peer is not known yet. A target without a connection is
  * redialled with backoff and jitter. A target on a worse transport than its addresses allow is
  * upgraded in the background. The backoff is reset by a successful dial, by the loss of a
- * connection that had lasted a while, and when this peer comes back from being offline on purpose.
- * At most `dialsMax` dials run at a time, each with a timeout.
+ * connection that had lasted a while, and by `start`, as when this peer goes online again after it
+ * was taken offline on purpose. At most `dialsMax` dials run at a time, each with a timeout.
  *
  * Targets come from three sources: the addresses to `join` by, the peers that the store `want`s,
  * and the peers that relays or mDNS `announce`. A target's *reach* is how well it is connected: not
@@ -60,9 +60,10 @@ export interface SupervisorOptions {
   /** True when others can dial this peer. */
   isDialable(): boolean
   /**
-   * Chooses when this end tries to replace a relayed connection by WebRTC (`backoff.ts`). The
-   * `leader` has dialled that connection and tries first, and the `follower` waits for it. These
-   * words are not about tabs here. It is asked for each new connection.
+   * Chooses when this end tries to replace a relayed connection by WebRTC (`backoff.ts`). The end
+   * that has dialled the relayed connection is the `leader`, and tries first. The other end is the
+   * `follower`, which waits for the leader's try. These words are not about tabs here. This
+   * function is called for each new connection.
    * @default 'leader'
    */
   webRtcRole?(peer: PeerId): keyof typeof earlyWebRtcWaitsMs
@@ -144,7 +145,7 @@ export class ConnectionSupervisor {
   readonly #targets = new Map<string, Target>()
   readonly #links = new Map<PeerId, Link>()
   #runningDials = 0
-  /** How often in a row the last connection has ended before it was steady. */
+  /** How often in a row this peer has lost its only connection within `steadyMs` of opening it. */
   #quickDrops = 0
   /** No target is dialled before this time. */
   #pausedUntilMs = 0

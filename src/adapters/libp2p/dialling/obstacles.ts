@@ -161,8 +161,9 @@ export class Obstacles {
   }
 
   /**
-   * Explains why a list of peers could not be read. Only a request without any response has a
-   * `cause`, and only that can have been blocked by the browser.
+   * Explains why a list of peers could not be read. If the server has responded, the error itself
+   * says what is wrong. If no response came, the error has a `cause`. The browser may then have
+   * blocked the request, so the platform is asked for a diagnosis.
    */
   async ofUnreadList(server: ParsedAddress | undefined, error: unknown): Promise<Obstacle> {
     const isUnanswered = server !== undefined && error instanceof Error && error.cause !== undefined

@@ -5,7 +5,8 @@
  * pings and credit.
  *
  * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when
- * it is large. A stream per message costs 57 times as much, and a write per message 7 times.
+ * it is large. Compared with this batching, opening a stream for each message costs 57 times as
+ * much, and writing each message by itself costs 7 times as much.
  *
  * *Credit* is the receiver's acknowledgement of the bytes that it has consumed. It bounds memory on
  * both sides, because the unacknowledged bytes stay below a *window* (`send-window.ts`). Further
@@ -126,8 +127,9 @@ export class Lane {
   #window: LaneWindow
   #pacing: Pacing | undefined
   /**
-   * `out` is the time since when the window has held up messages without a pause, and `in` the time
-   * since when a message has been arriving in parts. Each is `Infinity` while that is not so.
+   * When the lane became busy in each direction. `out` is set when a full window begins to hold up
+   * messages, and `in` when the first part of a message arrives. Each is `Infinity` while its
+   * direction is not busy.
    */
   readonly #busySinceMs = { out: Number.POSITIVE_INFINITY, in: Number.POSITIVE_INFINITY }
   #progressReportedMs = Number.NEGATIVE_INFINITY
@@ -459,7 +461,8 @@ export class Lane {
     const body = frame.subarray(1)
     // The kinds from `part` on (`part`, `lastPart` and `slice`) carry fragments of messages.
     const isFragment = kind >= FrameKind.part
-    // Control frames use up no credit. `frame` and the header both include the byte of the kind.
+    // Only messages and their fragments use up credit, and they count with their header. The byte
+    // of the kind is in both `frame` and `frameHeaderBytes`, so 1 is subtracted.
     if (kind === FrameKind.message || isFragment)
       this.#uncreditedBytes += frame.length + frameHeaderBytes - 1
     if (isFragment) this.progress++

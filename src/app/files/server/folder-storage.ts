@@ -3,7 +3,10 @@
  *
  * A file's path begins with its user, and then its group. Two subfolders hold empty marker files
  * under the same paths: a *tombstone* says that the file was deleted, and an *arrival* that its
- * upload has finished.
+ * upload has finished. An arrival tells why a file is missing. A restore from an older backup loses
+ * the arrival together with the file, and the device then uploads the file again. If an operator
+ * has removed the file by hand, the arrival is still there, and the device does not bring the file
+ * back.
  */
 import { open, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
@@ -48,7 +51,8 @@ export function folderStorage(folder: string): FileStorage {
     (await fileAt(root, path))?.bytes
   const readRange = async (path: string, start: number, end: number) => {
     const file = await open(join(root, path)).catch(unlessMissing)
-    // It was deleted a moment ago.
+    // The file has gone since the caller read its size. No tombstone is looked up here, so `false`
+    // gives the error for a missing file, and not the one for a deleted file.
     if (file === undefined) throw missingError(false)
     return streamOf(file, start, end)
   }

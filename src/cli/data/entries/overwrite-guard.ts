@@ -39,8 +39,9 @@ const sampledItemsMax = 8
 export function appKindOf(value: Uint8Array): AppKind | undefined {
   const kind = readableValues([value])[0]?.kind
   if (kind === 'entry' || kind === 'encrypted') return kind
-  // The value under a Yjs document's key is its *manifest*, which lists the document's editions. So
-  // bytes count as a manifest if they parse as a list of at least one edition.
+  // The value under a Yjs document's key is its *manifest*, which lists the document's *editions*,
+  // the random ids that it got each time it was begun. So bytes count as a manifest if they parse
+  // as a list of at least one edition.
   const editions = listIn(value)?.counted ?? []
   return editions.length > 0 ? 'document' : undefined
 }
@@ -73,7 +74,7 @@ export async function mustNotCorrupt(
   const [list] = partsOf(key) ?? []
   const isNewItem = stored.length === 0 && list !== undefined
   const examples = isNewItem ? await sampleValuesOf(access, list, options) : stored
-  // A list that has plain values is no collection, whatever else it has.
+  // If any sampled item is a plain value, the list is no collection, and raw bytes may go into it.
   if (isNewItem && examples.some(example => appKindOf(example) === undefined)) return
   const expected = kindCorruptedBy(value, examples)
   if (expected === undefined) return

@@ -7,7 +7,10 @@ import { kindOf } from '../../../store/support/text.ts'
 import { parseJson, whyOf } from '../../data/entries/json-value.ts'
 import { bad } from '../faults.ts'
 
-/** A number that `JSON.parse` would round. As an id or a text, it keeps all its digits. */
+/**
+ * A number that `JSON.parse` would round. It holds the digits as they are in the file, so that none
+ * is lost if the import converts the number to an id or a text.
+ */
 export class LongNumber {
   readonly digits: string
   readonly #field: string
@@ -41,8 +44,9 @@ export function parseRecord(text: string): {
 } {
   const parsed = parseJson(text)
   if ('value' in parsed) return { value: parsed.value, hasLongNumbers: false }
-  // The strict parser has failed. A text that begins like an object or a comment gets a precise
-  // error below. If its only faults are long numbers, it is parsed again.
+  // The strict parser has refused the text. If the text begins with `{`, or with the `/` or `#` of
+  // a comment, `faultsIn` tells what is wrong and where. If its only faults are long numbers, it is
+  // parsed again.
   if (!/^[{/#]/.test(text)) throw bad('this is no JSON record, which begins with {')
   const offsetsByDigits = new Map<string | undefined, number>()
   for (const fault of faultsIn(text))
@@ -69,7 +73,10 @@ export function withoutLongNumbers(value: unknown, rounds: boolean): unknown {
   )
 }
 
-/** The digits of a number that a program has written, such as MongoDB's `{"$numberLong":"7"}`. */
+/**
+ * Returns the digits of a plain number, of a `LongNumber`, or of a number that MongoDB has wrapped,
+ * as in `{"$numberLong":"7"}`. Any other value gives `undefined`.
+ */
 export function digitsOf(value: unknown): string | undefined {
   if (typeof value === 'number') return String(value)
   if (value instanceof LongNumber) return value.digits

@@ -31,11 +31,14 @@ export interface DepartureDependencies extends RejoinDependencies {
 }
 
 export class Departure extends Machine<DepartureDependencies> {
-  /** True from the call until the announcement. */
+  /** True from `begin` until this peer announces that it has left. */
   isUnderWay = false
   /** True once all reachable members know that this peer is leaving. */
   isDismissed = false
-  /** True once this peer has left, and its heirs have every copy that has no hint. */
+  /**
+   * True once this peer has left and has dropped its copies. From then on, the only copies that the
+   * heirs may still lack are those for which this peer has a hint.
+   */
   areCopiesWithHeirs = false
   /** All heirs since the beginning, except those that have left and passed their copies on. */
   readonly #heirs = new Set<PeerId>()
@@ -74,6 +77,8 @@ export class Departure extends Machine<DepartureDependencies> {
     const isTransient = membership.record !== undefined && isTransientClient(membership.record)
     const hasHeirs = otherMembers(routing).length > 0 && !isTransient
     const untilMs = this.nowMs + departureAckTimeoutMs
+    // While the transfer is paused, this peer drops no copy. So it keeps its copies until the wait
+    // for an heir's acknowledgement has ended.
     if (hasHeirs) transfer.pause()
     yield* wait(announced => membership.setStatus('left', announced))
     if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })
@@ -105,7 +110,8 @@ export class Departure extends Machine<DepartureDependencies> {
 
   /**
    * If this peer is the last owner, waits a while for connected devices that own nothing yet to
-   * become its heirs.
+   * become its heirs. The last owner is recognised by being still in the ring although it is
+   * leaving.
    */
   *#awaitHeirs(): Task {
     const { routing, detector, membership } = this.dependencies

@@ -28,8 +28,8 @@ import { SignedList, type SignedListOptions, type SignedListDependencies } from 
 
 /**
  * A cutoff's `untilMs` is always on the hour. Members whose clocks differ a little forget a cutoff
- * at different moments, and their lists differ in between. This way that happens only once in each
- * hour.
+ * at different moments, and their lists disagree in between. Since cutoffs expire only on the hour,
+ * the lists disagree for that reason at most once an hour.
  */
 export const hourMs = 3_600_000
 /** When a client that has not shown a new ticket is told again. */
@@ -127,8 +127,8 @@ export class Cutoffs extends Machine<CutoffsDependencies> {
     if (!gate.clients.has(peer)) return
     const hasOldTicket = (): boolean =>
       (gate.clients.get(peer)?.terms.issuedMs ?? Number.POSITIVE_INFINITY) <= atMs
-    // Also a client whose ticket looks newer is told, because its issuer's clock may be ahead of
-    // the operator's.
+    // The client is told even if its ticket seems to be newer than the cutoff. The ticket may
+    // really be older, if its issuer's clock is ahead of the operator's.
     this.list.send(peer, [cutoff])
     this.io.at(this.nowMs + reminderMs, () => hasOldTicket() && this.list.send(peer, [cutoff]))
     this.io.at(this.nowMs + cutoffGraceMs, () => hasOldTicket() && gate.disconnect(peer))

@@ -4,8 +4,8 @@
  * members. For anti-entropy, members compare digests of their lists when they connect and every few
  * seconds.
  *
- * A member's statements pass through three steps: `receive` queues them, `checked` verifies their
- * signatures, and `take` stores them and passes them on.
+ * A member's statements pass through three steps: `receive` queues them, the method `checked`
+ * verifies their signatures, and `take` stores them and passes them on.
  *
  * A full list evicts one statement. All peers choose it by the same order and without a clock, so
  * their lists converge.
@@ -153,8 +153,10 @@ export class SignedList<
   }
 
   /**
-   * Sends the statements of the branches whose digests differ from the other peer's. This peer's
-   * own digests follow, so that the other peer does the same, unless it has just done so.
+   * Sends the statements of the branches whose digests differ from the other peer's. Then it sends
+   * this peer's own digests, so that the other peer sends its statements in turn. That is skipped
+   * if the other's digests were an answer (`isAnswer`), since it has then sent its statements
+   * already.
    */
   #sendDifferences(to: PeerId, digests: Uint8Array, isAnswer: boolean): void {
     if (digests.length === 0 || equalBytes(digests, this.#digests)) return
@@ -261,9 +263,10 @@ export class SignedList<
   }
 
   /**
-   * A statement stays valid when its issuer's ticket expires or is revoked. A member that joins
-   * later checks all statements for the first time. If it refused those of a former operator, it
-   * would admit the peers that this operator has revoked.
+   * True if an operator has signed the statement. It does not matter whether that operator's ticket
+   * has expired or was revoked since. Say that Ada, an operator, revokes Eve, and Ada's ticket then
+   * expires. A member that joins later checks the statement for the first time. If it refused the
+   * statement, it would admit Eve.
    */
   #isValid(statement: Signed<Payload>): boolean {
     const { configuration, verifier } = this.#options

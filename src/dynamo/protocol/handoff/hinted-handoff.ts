@@ -9,8 +9,9 @@
  * the current owners.
  *
  * A large copy is first offered without its values. The target replies with what it holds, and gets
- * the rest one part at a time. A hint's `held` remembers that reply: the target's record, or
- * `'some-version'` if the target probably has one, or `undefined` if nothing is known.
+ * the rest one part at a time. A hint's field `held` says what the target is known to hold. After
+ * that reply it is the target's record. Before, it is `'some-version'` if the target probably has a
+ * version of the key, and otherwise `undefined`.
  *
  * `pump` starts one delivery loop for each target (`#deliverAll`). The loop picks a batch
  * (`#nextBatch`), sends it (`#deliver`), and drops the hints of the copies that were stored
@@ -61,7 +62,7 @@ const pauseMs = {
  * also last, as a full disk does.
  */
 const refusalBackoff = { firstMs: 50, longestMs: 15_000 } as const
-/** Refusals in a row after which they are reported. That takes about six seconds. */
+/** A target's refusals are reported after this many in a row, which takes about six seconds. */
 const refusalsBeforeReport = 8
 /**
  * A write of `bytesMin` or more may still be on its way over a slow link, so its hint waits instead
@@ -137,10 +138,11 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   }
 
   /**
-   * Of the owners that miss a write, those that get a hint. A server that owns the key keeps its
-   * copy with or without a hint. So past the limit of hints it stores none, and anti-entropy
-   * delivers the write. Any other peer needs each hint: a peer that is no owner keeps a copy only
-   * while it has a hint, and a device tells its user by the hints what is unsent.
+   * Takes the owners that have missed a write, and returns those for which a hint is to be stored.
+   * A server that owns the key keeps its copy with or without a hint. So past the limit of hints it
+   * stores none, and anti-entropy delivers the write. Any other peer needs each hint: a peer that
+   * is no owner keeps a copy only while it has a hint, and a device tells its user by the hints
+   * what is unsent.
    */
   toHint(owners: readonly PeerId[], key: Uint8Array, record: StoredRecord): readonly PeerId[] {
     const { routing, absence } = this.dependencies
@@ -182,8 +184,8 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     return targets.every(target => {
       const { used, more } = this.growth(target, key, record)
       const owners = this.#ownersOwed(key)
-      // A hint for a peer that is no owner is also charged the bytes of the owner with the most
-      // hints.
+      // A stray hint must also fit the limit of the owner for which the most bytes wait already. So
+      // those bytes are added to what the target has used.
       const ownersBytes = owners.includes(target)
         ? 0
         : Math.max(0, ...owners.map(owner => this.targets.get(owner)?.bytes ?? 0))
@@ -291,9 +293,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
       if (isBatchFull) break
       const owners = this.#ownersOwed(hint.key)
       // A *closed* peer, which is back from a long absence (`absence/rejoin.ts`), replaces no stray
-      // hints. If it is now the key's only owner, there is nobody to write a new hint for, so the
-      // copy would be left without any. A closed peer may discard its old copies that have no hint,
-      // and this write would then be lost.
+      // hints. Say that Ada's peer is closed, has a hint for Ben, and has become the key's only
+      // owner. Replacing that hint would leave her copy without any, since there is no other owner
+      // to write one for. A closed peer may discard its old copies that have no hint, so the write
+      // that Ben has missed would be lost.
       const isStray = owners.length > 0 && !owners.includes(target) && !routing.isClosed()
       if (isStray) strays.push(hint)
       else if (routing.isReachable(target)) owed.push(hint)

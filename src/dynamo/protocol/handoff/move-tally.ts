@@ -14,7 +14,8 @@ const reportEveryMs = 250
 
 class Tally {
   /**
-   * The records of each unfinished partition, by `PARTITION/TARGET`. `take` has an empty target.
+   * The number of records in each unfinished partition, by `PARTITION/TARGET`. The target is the
+   * peer that the partition is sent to, and is empty in the tally of `take`.
    */
   readonly left = new Map<string, number>()
   /** True when nothing was left at the last ring change. The next move is counted from zero. */
@@ -26,9 +27,9 @@ class Tally {
   bytesMoved = 0
 
   /**
-   * Returns the progress. Only the number of records is known of the remaining partitions, so their
-   * bytes are estimated from the bytes for each record that the finished partitions have needed.
-   * `bytesUnderWay` were counted as moved, but still wait as hints, and so are not done.
+   * Returns the progress. For the remaining partitions only the number of records is known. Their
+   * bytes are estimated as that number times the average bytes that have been moved for a record so
+   * far. `bytesUnderWay` were counted as moved, but still wait as hints, and so are not done.
    */
   count(bytesUnderWay: number): MoveCount {
     const { partitionsDone, bytesMoved } = this

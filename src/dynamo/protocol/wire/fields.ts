@@ -3,8 +3,8 @@
  * and what its type is called in `wire.proto`. In the functions here, `number` is the field's
  * number, and `most` is its largest value or length.
  *
- * Default values are omitted by the writer and refused by the reader, so a message has only one
- * encoding.
+ * The writer omits a field that has its default value, such as 0, false or no bytes. The reader
+ * refuses such a value if it is written out, so a message has only one encoding.
  */
 import { Reader, Writer } from '../../core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
@@ -107,7 +107,7 @@ export function bytes(number: number, most: number, unit = 1): Field<Uint8Array>
   )
 }
 
-/** Bytes for which empty and absent differ. */
+/** Bytes for which empty and absent differ. The `true` below has empty bytes written out too. */
 export function optionalBytes(number: number, most: number): Field<Uint8Array | undefined> {
   return field<Uint8Array | undefined>(
     number,
@@ -279,8 +279,9 @@ interface NamedField {
 }
 
 /**
- * `what` names the message in errors. `isValid` checks rules across fields. `also` is added to
- * every decoded message.
+ * Makes the codec for a table of fields. `what` names the message in errors, and `isValid` checks
+ * rules across fields. `also` has properties that are not on the wire, such as a message's `type`,
+ * and that each decoded message gets.
  */
 export function codecOf<Table extends Fields>(
   what: string,

@@ -5,21 +5,18 @@
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
  * into `wire.proto`.
  *
- * Some names differ from the usual term. A `sum` is an additive hash, a `turn` is a sequence id,
- * and a `Grave` is the record of a garbage-collected tombstone.
+ * Some fields have private names. A `sum` is a Merkle hash, which is the sum of its entries'
+ * hashes. A `turn` is the sequence id by which a sender keeps its puts in order.
  *
- * In presence, a `room` is a channel, and a *visitor* is one of its participants. A `Stay` is one
- * visitor's session, and `said` is its published state. The room lives on a *host*. Each other peer
- * in the room is a *reader*, and has a *copy* of the room, which the host's batches bring from one
- * version to the next. The host gives each visitor a short id, its *slot*, and sends the visitor's
- * full name only to a reader that does not know the slot yet.
+ * The messages `visit` and `visitors` carry *presence*, such as who has a board open. A `room` is a
+ * channel, and a *visitor* is one of its participants. A `Stay` is one visitor's session, and
+ * `said` is the state that it publishes. The room lives in the memory of one peer, its *host*. Each
+ * other peer in the room is a *reader*, and has a *copy* of the room. The host sends batches of
+ * changes, which bring each copy from one version of the room to the next.
  *
- * A `SyncSource` lets full replicas decide who must download from whom. An *origin* names the data
- * set that a replica holds. A replica that meets a larger one with another origin *awaits* that
- * origin until it has downloaded the data.
- *
- * A `replicate` with `isOwn` says that its sender is the author of the write, and does not merely
- * pass on what another peer wrote.
+ * Several messages have a `SyncSource`, by which full replicas decide who must download from whom.
+ * An *origin* names the data set that a replica holds. A replica that meets a larger one with
+ * another origin *awaits* that origin until it has downloaded the data.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader, type Writer } from '../../core/bytes/codec.ts'
@@ -191,9 +188,11 @@ export const parts = {
   /** The peer that a visitor spoke as, and the id of its stay. */
   VisitorName: visitorName,
   /**
-   * A stay as its host passes it on. The slot is the room's version at which the visitor came, and
-   * says who it is to a reader that has that version. A relayed entry is the guest of another host.
-   * An entry without a version says that the slot's lease has run out.
+   * A stay as its host passes it on. The slot is the visitor's short id, which is the version that
+   * the room had when the visitor came. The full name (`who`) is sent only to a reader whose copy
+   * is older than that, and so does not know the slot yet. An entry is relayed if this host has it
+   * from another host of the room. An entry without a version says that the visitor's lease has run
+   * out.
    */
   RoomEntry: roomEntry,
   RoomChanges: {
@@ -205,7 +204,7 @@ export const parts = {
   /** How far the first download of a full replica is (`serverless/first-sync.ts`). */
   SyncSource: {
     origin: hex(1, 8),
-    /** How many keys the sender has, or the replica that it awaits. */
+    /** The sender's number of keys. While it awaits an origin, that replica's number instead. */
     keys: uint(2),
     /** The origin from which its download is unfinished. */
     awaited: optionalHex(3, 8)
@@ -228,11 +227,11 @@ export const parts = {
     wasMember: bool(3),
     issuer: peer(4),
     /**
-     * The issuer's, over the JSON array of "dynamesh revocation 1", the cluster, and the first
-     * three fields.
+     * The issuer's signature over the JSON array of "dynamesh revocation 1", the cluster, and the
+     * first three fields.
      */
     signature: bytes(5, signatureBytesMax),
-    /** The issuer's. */
+    /** The issuer's ticket. */
     ticket: bytes(6, memberTicketBytesMax)
   },
   /** Ends the tickets that a client was issued until a time. */
@@ -244,11 +243,11 @@ export const parts = {
     untilMs: uint(3),
     issuer: peer(4),
     /**
-     * The issuer's, over the JSON array of "dynamesh cutoff 1", the cluster, and the first three
-     * fields.
+     * The issuer's signature over the JSON array of "dynamesh cutoff 1", the cluster, and the first
+     * three fields.
      */
     signature: bytes(5, signatureBytesMax),
-    /** The issuer's. */
+    /** The issuer's ticket. */
     ticket: bytes(6, memberTicketBytesMax)
   }
 }
@@ -349,8 +348,10 @@ export const messages = {
      */
     madeAtMs: uint(11),
     /**
-     * The series of offline edits that such a write ends, and then those of earlier runs that it
-     * has replaced.
+     * Offline edits that have replaced each other on a device form a numbered series, of which only
+     * the last is sent. This has one marker for each series that the write replaces: first its own,
+     * and then those of the device's earlier runs. The owners ignore a replaced edit if it turns up
+     * later.
      */
     series: list(hex<RequestId>(12, identifierBytes.request), seriesMax),
     /** The sequence id by which later puts of the sender follow this one; absent if none will. */
@@ -367,7 +368,10 @@ export const messages = {
      * to take longer than this. 0 if it must be taken however long that is.
      */
     patienceMs: uint(16, timeoutMsMax),
-    /** Another coordinator has this put too. It is `declined` if it could count twice. */
+    /**
+     * True if the sender has given this put to another coordinator too. It is `declined` if both
+     * would count it, as against a list's limit of items or in the application's history.
+     */
     isHedge: bool(17),
     /** The hybrid time of the caller's last put of the key, which this owner may still lack. */
     timeToExceed: uint(18),
@@ -411,7 +415,10 @@ export const messages = {
     record: needed(record(3)),
     /** Owners that the receiver keeps hints for; empty when it is an owner itself. */
     hintFor: peers(4),
-    /** The sender has just minted this write for a caller of its own, and so answers for it. */
+    /**
+     * True if the sender is the write's author: it has just minted the write for a caller of its
+     * own, and does not merely pass on what another peer wrote.
+     */
     isOwn: bool(5),
     /** The time that the put has left. A disk that needs longer is `overloaded`. 0 for no limit. */
     timeoutMs: uint(6, timeoutMsMax)
@@ -436,8 +443,9 @@ export const messages = {
      */
     isDigest: bool(5),
     /**
-     * Above 0, this is no read but the lease of a watch for so long. Replies come while the lease
-     * has another version than this one.
+     * Above 0, the message is no read but a long poll: it takes a lease of this duration for a
+     * watch. The receiver replies as soon as the lease's version, which changes with the watched
+     * data, differs from the field `version`.
      */
     waitMs: uint(6, watchMsMax),
     version: uint(7),
@@ -500,7 +508,8 @@ export const messages = {
        */
       task: word(3, ['resume', 'read', 'compare', 'end']),
       /**
-       * States that the reader has had, newest first. None stands for the receiver's present state.
+       * States that the reader has had, newest first. An empty cursor stands for the receiver's
+       * present state.
        */
       cursor: list(listState(4), cursorStatesMax),
       /** The last item that a reset has read. */
@@ -616,7 +625,10 @@ export const messages = {
     /** Changes with each long absence, after which the sender may have dropped copies. */
     refill: uint(2)
   }),
-  /** A member that changes its weight or zone asks a pending owner. */
+  /**
+   * A member that changes its weight or zone asks a pending owner whether that owner has received
+   * its copies. The member keeps its former place in the ring until then.
+   */
   'gaps-query': message(160, 'member', { id: id(), rings: bothRings(2) }),
   'gaps-state': message(161, 'asked', {
     id: id(),
@@ -735,9 +747,15 @@ export const messages = {
     /** The sender is a server that is up, or is connected to one. */
     hasServer: bool(3)
   }),
-  /** A device is about to delete its copies of acknowledged writes. */
+  /**
+   * Asks a server to bring its continuous backup up to date. A device sends this at a sign-out,
+   * before it deletes its own copies of acknowledged writes.
+   */
   'flush-backup': message(150, 'anyone', { id: id() }),
-  /** The sender's continuous backup has all its commits, or counts as away, or it has none. */
+  /**
+   * The sender's continuous backup has all commits so far. The reply is also sent if the sender has
+   * no backup, or has given up waiting for it.
+   */
   'flushed-backup': message(151, 'asked', { id: id() }),
   /** Updates of tickets and revocations. Of a client, only its ticket counts. */
   tickets: message(21, 'anyone', {
@@ -793,7 +811,7 @@ export const messages = {
     later: numbers(6, partitionsMax),
     /** Hints that still wait for the co-owner. */
     hints: uint(7),
-    /** The heaviest clients, with the most requested keys. */
+    /** The clients that cause the most load. Only the reply to the task `hot` has them. */
     clients: list(
       part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)),
       topKeysMax
@@ -821,9 +839,9 @@ export const messages = {
     isRenewal: bool(5),
     /** The sender hosts the room too. No client may say so. */
     isHost: bool(6),
-    /** Visitors that the copy does not show like this yet. */
+    /** The sender's own visitors whose present state has not come back from the host yet. */
     said: list(stay),
-    /** The ids of the others. */
+    /** In a renewal, the ids of the sender's other visitors, whose leases are only extended. */
     renewed: list(hex(8, 8))
   }),
   /**

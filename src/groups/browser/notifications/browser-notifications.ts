@@ -34,8 +34,8 @@ import { tellAddressOnRequest } from './tap.ts'
 /** A call waits at most this long for the relays. Its work then goes on in the background. */
 const relayWaitMsMax = 5000
 /**
- * An app may call `groups.sync()` at each focus, so a confirmed subscription is sent again only
- * this often.
+ * `groups.sync()` repeats a subscription that the relays have confirmed, but at most once in this
+ * time, because an app may call it whenever its page gets the focus.
  */
 const repeatEveryMs = 3_600_000
 
@@ -136,8 +136,9 @@ class BrowserNotifications implements FeatureHooks {
     const permission = hasPush() ? Notification.requestPermission() : undefined
     this.#lastCalledSubscribe.add(id)
     const record = recordWithId(await this.#dependencies.records.read(), id)
-    // Without an entry, the status is `'off'` unless this device cannot get the group's notices at
-    // all, as with a read-only link or after a removal.
+    // This asks what the group's status would be without an entry. `'off'` means that the device
+    // could get the group's notices. Any other status means that it cannot, as with a read-only
+    // link or after a removal.
     const isAllowed =
       (await permission) === 'granted' && stateOf(record, undefined).status === 'off'
     if (this.#lastCalledSubscribe.has(id) && isAllowed)
@@ -196,8 +197,8 @@ class BrowserNotifications implements FeatureHooks {
 
   /**
    * Renews the subscriptions of all groups now, and whenever the browser comes online or its
-   * permission changes. Only the first call does anything. The caller renews the group `except`
-   * itself.
+   * permission changes. Only the first call does anything. `except` is the id of a group that the
+   * first renewal skips, because the caller is about to renew that group.
    */
   #watchBrowser(except?: string): void {
     if (this.#isWatching || !hasPush()) return

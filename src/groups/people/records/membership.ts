@@ -7,8 +7,10 @@
  * remove somebody. A signed *roster* announces each new link. So a membership holds the person's
  * keys, the links that she has left, and a `LinkState` for the current link.
  *
- * Each link has a `cluster` name of its own. Its field `roster` is the id of the key that may sign
- * its successor. In a group without roles that is the owner's id.
+ * Each link has a `cluster` name of its own. Two fields are called `roster`. `invite.roster` is the
+ * id of the key that may sign the roster for the next link, which in a group without roles is the
+ * owner's id. The `roster` of a `LinkState` is the signed roster that has announced the current
+ * link.
  *
  * A person has one or more key pairs in each group, and a public key is an *id*. Her devices share
  * those keys through a document called her *keyring*. In a *lockout*, she replaces them after
@@ -158,8 +160,8 @@ export function withSomeKey(group: KnownGroup, random: Randomness): KnownGroup {
 }
 
 /**
- * Returns the record at a new link. The record changes before the storage does, so that the next
- * start finishes the move after a crash.
+ * Returns the record at a new link. The record is saved first, and the group's data is moved
+ * afterwards. If a crash comes in between, `movingFrom` tells the next start to finish the move.
  */
 export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
   // The device's data usually moves along to the new link. In two cases the device starts with an

@@ -2,8 +2,8 @@
  * Staggers reconnects after a restart, against a thundering herd. After a deploy all tabs come back
  * at once, and their handshakes would keep the app's own routes waiting. Before it connects, each
  * tab asks the server for the list of peers. `nextWaitMs` decides for each such request whether the
- * tab may go on. If the server is busy, the answer is a time at which to ask again. A tab with
- * unsent work does not wait that long.
+ * tab may go on. If the server is busy, the answer is a time at which to ask again. The waiting is
+ * up to the tab, and one that has unsent work cuts it short.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
@@ -21,10 +21,10 @@ const handshakesMax = 8
  * Detects a burst of requests for the list. A handshake begins some round trips after that request,
  * so counting handshakes would react too late.
  *
- * The requests fill a leaky bucket, which holds `tabsMax` and drains one in each `drainMs`. A level
- * of `tabsMin` is a burst. While tabs that were told to wait are still to come back, the level must
- * reach `whileQueueing`. Their timers are not exact, so several may return together, and should not
- * be sent away again for that.
+ * The requests fill a leaky bucket, which holds `tabsMax` and drains one in each `drainMs`.
+ * Normally a level of `tabsMin` counts as a burst. While tabs that were told to wait are still to
+ * come back, only the higher level `whileQueueing` does. The timers of those tabs are not exact, so
+ * several may return together, and they should not be sent away again for that.
  */
 const burst = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, drainMs: 20 } as const
 /**

@@ -46,8 +46,9 @@ async function readDecrypted(sealed: SealedBucket, name: string): Promise<Uint8A
 }
 
 /**
- * Returns the files of a restore point, by their paths in the app's folder. The restore point's
- * blocks must have been read before.
+ * Returns the files of a restore point, by their paths in the app's folder. The caller must have
+ * read all of the restore point's data first, because `restorePoint.files` is filled during that
+ * read.
  */
 export function filesOf(
   sealed: SealedBucket,
@@ -101,9 +102,9 @@ export class FileChunks {
   }
 
   /**
-   * Learns which chunks the bucket has. A known chunk that the listing lacks is forgotten. That
-   * applies only to chunks that were known before the listing began, because one that is sent
-   * meanwhile may be missing from it.
+   * Learns which chunks the bucket has. A chunk that was known before the listing began, and is not
+   * listed, counts as gone. A chunk that is sent during the listing may be missing from it too, but
+   * stays known.
    */
   async list(): Promise<void> {
     const gone = new Set(this.#stored)

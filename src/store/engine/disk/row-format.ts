@@ -36,9 +36,10 @@ export const formatKeys: readonly Uint8Array[] = [
 ]
 
 /**
- * Returns the format's number. `rows` has the values of `formatKeys`. Formats 1 and 2 do not store
- * their number. Format 1 is recognised by the keys under which it kept spare copies of its meta
- * rows, or, if those rows are lost, by the layout of a replica row.
+ * Returns the format's number. `rows` has the values of `formatKeys`. Only formats from 3 on store
+ * their number, so a storage without one has format 1 or 2. Format 1 is recognised by the keys
+ * under which it kept spare copies of its meta rows, or, if those rows are lost, by the layout of a
+ * replica row.
  *
  * @throws `ERR_STORE_VERSION` for a later format
  */
@@ -49,8 +50,9 @@ export async function formatOf(
   const [number, firstSeed, firstCluster, ...seeds] = rows
   const { location, recovered } = storage.status()
   // If the row with the number is damaged, the format counts as 2, and the start goes on. That is
-  // safe even for a later format: one that this version would misread also raises the version label
-  // of the storage itself, which the adapter has checked when it opened the storage.
+  // safe even if the format was really a later one. A release whose rows this one would misread
+  // also raises the storage's *label*, a version number outside the rows, such as that of an
+  // IndexedDB database. The adapter would then have refused to open the storage.
   const format = number instanceof Uint8Array ? decodeNumber(number) : 2
   if (format > storedFormat) throw unknownFormatError(location, format)
   if (firstSeed !== undefined || firstCluster !== undefined) return 1
@@ -59,7 +61,10 @@ export async function formatOf(
   return format
 }
 
-/** Converts the rows of an open storage, if `format` needs that. */
+/**
+ * Converts the rows of an open storage, if `format` needs that. Rows from `unconvertedFormat` on
+ * are used as they are, because later formats have only added kinds of rows.
+ */
 export async function migrateFrom(
   format: number,
   storage: Storage,

@@ -4,7 +4,8 @@
  * lost.
  *
  * The *seed* is the secret of the key pair. The *description* names the storage's cluster, with its
- * partitions and replicas. The *replica id* names this storage, and changes when it has lost data.
+ * partitions and replicas. The *replica id* names this storage. A storage that has lost data gets a
+ * new replica id.
  *
  * Much of this file makes sure that no *dot*, the unique version of one write, is assigned
  * (*minted*) twice. Two writes with one dot would look like one, and the second would be lost. A
@@ -137,7 +138,7 @@ export interface StorageState {
   readonly hasExpiries: boolean
   /** True while the data moves to a new invite link. The peer then takes no writes. */
   readonly isFrozen: boolean
-  /** The rows of key pair and cluster. */
+  /** The rows that hold the seed and the description, each of them twice. */
   readonly fixedRows: readonly StorageOperation[]
 }
 
@@ -472,10 +473,10 @@ function newBookkeeping(
  * Returns the first epoch of a new storage. It follows from the random replica id, and lies in the
  * lower half of the epoch range.
  *
- * Different storages must use different epochs. A peer that is back from a long absence must
- * recognise its own latest writes. The id in their dots can differ from run to run (`mintingId`),
- * so it goes by their epochs. If all storages began at 1, Ada's peer could take Ben's write for its
- * own.
+ * Different storages must use different epochs. A peer that is back from a long absence has to
+ * recognise its own latest writes. It cannot go by the id in their dots, which may differ from run
+ * to run (`mintingId`). So it goes by the epoch in their dots. If all storages began at epoch 1,
+ * Ada's peer could take Ben's write for its own.
  */
 function initialEpoch(replica: ReplicaId): number {
   return (Number.parseInt(replica.slice(0, 8), 16) >>> 1) + 1

@@ -6,8 +6,8 @@
  * - `firstCaughtUp`: a new and empty peer waits until others have sent it their copies.
  * - `firstMet`: a peer that was the only member waits to hear whether others have joined.
  *
- * Each wait has a timeout, after which it resolves all the same. It ends early if all peers have
- * refused to admit this one.
+ * Each wait has a timeout, after which it resolves all the same. A wait also ends once all other
+ * peers have refused to admit the starting peer.
  */
 import { otherMembers, waits } from '../../../dynamo/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
@@ -31,9 +31,9 @@ const wakeEvents = [
 ] as const
 
 /**
- * For a peer that is new to the cluster: resolves when it can answer a first read, when all have
- * refused it, or after its `timeoutMs`. It asks the owners, as a client does, so it does not wait
- * for copies of its own.
+ * For a peer that is new to the cluster. Resolves when the peer can answer a first read, when all
+ * others have refused it, or after its `timeoutMs`. A new peer reads from the owners, as a client
+ * does, so it need not wait for copies of its own.
  */
 export async function firstReadable(run: Dependencies): Promise<void> {
   const { ringPeer, options, connectivity } = run
@@ -71,6 +71,7 @@ function mayGetCopies(run: Dependencies): boolean {
   if (catchUp?.hasCompleted === true) return false
   if (!ringPeer.membership.knowsMembers)
     return connectivity.isConnected || connectivity.hasUnfailedTarget()
+  // A member may still send its copies if it is reachable, or if no dial to it has failed yet.
   return otherMembers(ringPeer).some(
     peer => ringPeer.isReachable(peer) || network.obstacle?.(peer) === undefined
   )

@@ -52,7 +52,7 @@ export interface NetworkSettings {
   /** The cluster must not reach beyond this machine. */
   readonly isLocalOnly: boolean
   readonly listen: readonly string[]
-  /** Addresses of the last run on this storage. */
+  /** This peer's addresses in its last run. A listener on port 0 tries their ports first. */
   readonly earlier: readonly string[]
   readonly announce: readonly string[]
   readonly relay: boolean
@@ -88,8 +88,8 @@ export interface PlatformDefaults {
   readonly neighboursMax?: number
   /**
    * Bytes of values in one part of a record.
-   * @default `partBytesMaxDefault`; the simulator's are smaller, so that large records cost it
-   * nothing
+   * @default `partBytesMaxDefault`; the simulator sets fewer, so that it can test records in parts
+   * without large values
    */
   readonly partBytesMax?: number
   /**
@@ -159,7 +159,9 @@ export interface Platform {
   readonly offeredBytes?: () => Promise<number | undefined>
   /** Lets a page draw between two steps of a start. @default the next step follows at once */
   readonly nextTask?: () => Promise<void>
-  /** Makes the part that serves operators. A page does without it. */
+  /**
+   * Makes the machine that answers an operator's commands, such as `dynamesh top`. A page has none.
+   */
   readonly inspector?: (member: MemberPeer) => MemberPeer['inspector']
   /** @default no write depends on others */
   readonly outboxPolicy?: OutboxPolicy

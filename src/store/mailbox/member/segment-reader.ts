@@ -27,8 +27,8 @@ import {
 import { conflictError } from './exchange.ts'
 
 /**
- * The limits of prefetching. More requests in flight would hide round trips, but they would share a
- * slow link, and none of them might finish before the user leaves.
+ * The limits of prefetching. Fetching several segments at once saves round trips. But the requests
+ * share the link, so with too many on a slow link, none might finish before the user leaves.
  */
 const readAheadMax = { segments: 6, bytes: 128 * 1024 } as const
 
@@ -82,6 +82,8 @@ export class SegmentReader<Entry> {
     const slice = new TimeSlice(clock)
     if (!isIntact(name, bytes)) throw untrusted('a damaged segment')
     const envelope = readEnvelope(bytes)
+    // If a member has signed bytes that cannot be parsed, they are in an unknown format. Without a
+    // signature they count as damage, in the next check.
     if (envelope === undefined && (await isSigned(bytes))) throw unknownFormat()
     if (envelope?.header.number !== segmentNumberOf(name)) throw untrusted('a damaged segment')
     if (name === this.#names.at(-1)) {

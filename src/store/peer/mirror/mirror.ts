@@ -105,8 +105,9 @@ export class Mirror {
     this.#limit = reader.limit
     const { first } = this.subject
     // `first` holds the rows with which a server has rendered the page. They are shown until the
-    // first patch arrives. `isAlone` is false once they have been merged with this device's copy.
-    // The user may then have seen newer values, so a new mirror does not begin with those rows.
+    // first patch arrives. An earlier mirror may already have merged those rows with this device's
+    // copy, and shown the user newer values. `isAlone` is false then, and this mirror begins empty,
+    // so that the page does not go back to the older rows.
     if (first?.isAlone === true) {
       for (const item of first.items) this.#put(item)
       this.state = first.state
@@ -140,7 +141,10 @@ export class Mirror {
     return this.state.next === undefined ? order.end : toMapKey(this.state.next)
   }
 
-  /** Resolves when the mirror has every write that has been answered by now, or has ended. */
+  /**
+   * Resolves when the mirror contains every write whose call was answered before this call. It also
+   * resolves if the mirror ends.
+   */
   async caughtUp(): Promise<void> {
     if (this.#ended.signal.aborted) return
     const mark = ++this.#lastMark

@@ -123,7 +123,8 @@ export class ClosedTabs {
   async #handOff(peer: Lifecycle, storage: Storage, mayGoOn: () => boolean): Promise<void> {
     await storage.open()
     try {
-      // A write that was refused for want of a grant counts, because the next ticket may have it.
+      // A write that the owners have refused for want of a grant counts as unsent, because this
+      // device's next ticket may have that grant.
       if (!(await hasUnsentWrites(storage, ['forbidden']))) return
     } finally {
       await storage.close()
@@ -176,9 +177,10 @@ async function hasUnsentWrites(
 }
 
 /**
- * Waits until the peer has handed off all writes, and stops it. A peer that owns nothing keeps a
- * copy only until the owners have it, so an empty disk means that it is done. Its count of keys
- * would not do, because a busy peer updates that late.
+ * Waits until the peer has handed off all writes, and stops it. This peer owns no keys, so it
+ * deletes each copy as soon as the owners have it. The handoff is therefore done when the storage
+ * has no record and no unsent entry left. The storage is asked directly, because a busy peer
+ * updates its own count of keys late.
  */
 async function sendAll(
   peer: Lifecycle,

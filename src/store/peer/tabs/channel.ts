@@ -20,8 +20,10 @@ export const libraryVersion = '0.11.0'
  *
  * A tab says `hello` to look for the leader, which answers with `leader`. That answer has the id of
  * its present *term* as leader, and `fingerprints`, which are hashes of the options on which tabs
- * must agree to share a peer. The tab then asks to `connect`, and names the channel for its
- * session. `ended` says that the shared peer has ended, and whether `forget` has deleted its data.
+ * must agree to share a peer. Once the answer says that the leader's peer has started (`isReady`),
+ * the tab asks to `connect`, and names the channel for its session. The message `ended` says that
+ * the shared peer has ended. Its `isForgotten` is true if a sign-out (`forget`) has deleted the
+ * peer's data.
  */
 export type Announcement =
   /** With `advanced`, the leader tells the waiting tabs that its slow start is making progress. */
@@ -96,7 +98,8 @@ export function openSessionChannel<Out, In>(
   )
   return {
     post: message => {
-      // A message that is not plain data throws, and must leave no gap.
+      // `post` throws for a message that cannot be cloned. The count rises only afterwards, or the
+      // receiver would see a gap and close the session.
       channel.post({ ...message, number: sent })
       sent += 1
     },

@@ -57,10 +57,11 @@ export function assignBackupDots(
 }
 
 /**
- * True if `context` covers an acknowledged entry, but not that entry's backup dot. That happens in
- * this order: Ada's device sends a write, she exports a backup, and then the acknowledgement comes.
- * The write left without the backup dot, so the owners have never seen it. `entry-maker.ts` then
- * adds the dot to her next write. Otherwise an import would show the old value beside the new one.
+ * Takes the `context` of a new write. Returns true if it covers an acknowledged entry, but not that
+ * entry's backup dot. That happens in this order: Ada's device sends a write, she exports a backup,
+ * and then the acknowledgement comes. The write left without the backup dot, so the owners have
+ * never seen it. `entry-maker.ts` then adds the dot to her next write. Otherwise an import would
+ * show the old value beside the new one.
  */
 export function lacksBackupDot(
   device: PeerId,

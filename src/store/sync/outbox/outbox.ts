@@ -11,10 +11,12 @@
  * devices have it, and then `delivered`, or else `refused` (`entry-state.ts`). Its *row* is its
  * stored form. A *retained* write stays after its delivery, in case the owners lose it.
  *
- * A waiting entry is *accepted* once its failure can no longer be reported by rejecting its call.
- * That is the argument of `new Waiting`. Entries are sent in the order of their *rank*. The sender
- * has two queues of keys: `wake(name, true)` adds a key to the urgent one, and `false` to the
- * backlog.
+ * While a write's call is still open, a failure can be reported by rejecting that call. Once that
+ * is no longer possible, as when the call has resolved with the write saved on this device, the
+ * waiting entry is *accepted*. `new Waiting(true)` makes an entry that is accepted from the start.
+ *
+ * Each entry has a *rank*, a number that gives the order of sending. The sender has two queues of
+ * keys: `wake(name, true)` adds a key to the urgent queue, and `wake(name, false)` to the backlog.
  *
  * A *draft* is a provisional entry that is stored but not sent (`drafts.ts`). A *dependent* write
  * waits for all work before it (`dependent-writes.ts`). A *call record* says that a tab's call was
@@ -85,8 +87,9 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly invariants: Invariants = new Invariants(error => this.#halt(error))
   readonly entries: Entries = new Entries(entry => this.#isTooOldToShow(entry), this.invariants)
   /**
-   * True for a peer that takes its user's writes while it reaches nobody. A member of weight 0 is
-   * no device: it only passes writes on.
+   * True for a peer that takes its user's writes while it reaches nobody. That is a client or a
+   * member that is not durable. A member whose option `weight` is 0 only passes writes on, and does
+   * not count. One that has weight 0 only while it is settling does count.
    */
   readonly isDevice: boolean
   readonly offlineKeys: OfflineKeys
@@ -127,7 +130,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly #sender: Sender
   #stopReason: StoreError | undefined
 
-  /** `storage` evicts cached copies when it is full. */
+  /** `storage` wraps the peer's storage, and makes space for a write by evicting cached copies. */
   constructor(dependencies: Dependencies, storage: Storage) {
     const { options, protocol } = dependencies
     this.#dependencies = dependencies
@@ -213,15 +216,17 @@ export class Outbox implements Overlay, SendingOutbox {
     }
     const loaded = [...this.entries.undelivered(), ...this.entries.at.delivered.entries.values()]
     if (protocol.isClient && loaded.length > 0) await this.#rows.loadChanges(loaded)
-    // The last run may have ended between the rows of a refused put and those of its deletes.
+    // If a batch moves an item and its put is refused, its deletes must be refused too. The last
+    // run may have ended after it had stored the put's refusal, and before it had stored theirs.
     for (const entry of [...this.entries.at.refused.entries.values()])
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
-      // A delivered write may be all that the device has of its key, because the acknowledgement
-      // brought no copy to cache. The key is then read from the owners. Any other delivered write
-      // stays while a restore of the servers might need it. After that, it is removed once it is so
-      // old that somebody may have deleted it and the tombstone may have been reaped. Sending it
-      // again could then bring the deleted value back (`retention.ts`).
+      // There are three cases (`retention.ts`):
+      // - The write is all that the device has of its key, because the acknowledgement brought no
+      //   copy to cache. The key is read from the owners.
+      // - A restore of the servers might still need the write, so it stays.
+      // - The write is so old that somebody may have deleted it, and the tombstone may have been
+      //   reaped. It is removed, because sending it again could bring the deleted value back.
       if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
       else if (isRetainedForRestore(this.#dependencies, entry)) continue
       else if (mayHaveBeenReaped(this.#dependencies, entry)) this.#remove(entry)
@@ -433,7 +438,9 @@ export class Outbox implements Overlay, SendingOutbox {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
     }
-    // A *series* is a marker by which the owners recognise the replaced edits (`entry.ts`).
+    // Offline edits that replace each other form a numbered *series*, and only the last one is
+    // sent. It carries its number, so the owners ignore an earlier edit if that turns up later, as
+    // from a backup of the device (`entry.ts`).
     entry.continueSeries(replaced)
     state.isEndOfSeries = true
     this.entries.move(entry, state)
@@ -471,8 +478,9 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * Takes over a write that an earlier release had accepted, and perhaps sent. Resolves to true
-   * once it is on the disk.
+   * Enters a write that has no caller, and that may have been sent before. It is either one that an
+   * earlier release had accepted, or a lost action that `restore-check.ts` resubmits. Resolves to
+   * true once the write is on the disk.
    */
   async adopt(write: Write, madeAtMs: number): Promise<boolean> {
     const known = this.entries.ofKey(write.key).find(({ request }) => request === write.request)
@@ -524,11 +532,13 @@ export class Outbox implements Overlay, SendingOutbox {
 
   markSent(entry: OutboxEntry): Promise<void> | undefined {
     entry.mayBeStoredElsewhere = true
-    // A new edit must not replace an entry that may have been sent, because it needs that entry's
-    // dot to supersede it. The next run must know that too. So if the disk has, or is getting, a
-    // row of this entry or of one that it replaces, the sender waits until the entry is saved with
-    // `mayBeStoredElsewhere`. Any other entry has no row that could be outdated, and gets the flag
-    // in its first row. It is sent while that row is being written.
+    // Once an entry may have been sent, a new edit must not simply replace it. The owners may have
+    // the entry's write, and the new edit needs that write's dot to supersede it.
+    //
+    // The next run must know this too. If the disk has, or is getting, a row of this entry or of
+    // one that it replaces, the sender waits until the entry is saved with `mayBeStoredElsewhere`.
+    // Otherwise no row can be outdated: the entry gets the flag in its first row, and is sent while
+    // that row is being written.
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
   }
 
@@ -545,7 +555,8 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /**
    * Reads the keys of the retained writes, and sends again what the owners have lost. Returns a
-   * check that all reads are answered.
+   * function to poll, which gives true once all reads are answered and no check after a restore is
+   * under way.
    */
   verifyDelivered(): () => boolean {
     this.#sender.verifyRetainedWrites()

@@ -77,8 +77,9 @@ export function passOnChange(peerId: PeerId, earlier: OutboxEntry, later: Outbox
   if (later.change === undefined || later.change.isCreation) return
   const change =
     earlier.change ?? (isFirstWrite(earlier) ? changeFrom([], peerId, earlier) : undefined)
-  // An unsent edit is kept whole. An acknowledged one is retained only in case of a restore, so the
-  // number of its changed elements and keys that are kept is bounded.
+  // If `earlier` is unsent, all of its change must survive in `later`. If it is acknowledged, its
+  // change is needed only after a restore. The squashed change then keeps only a bounded number of
+  // the elements and keys that `earlier` alone has changed.
   const isUnsent = earlier.receipt === undefined
   if (change?.version === later.change.version)
     later.change = squashed(change, later.change, isUnsent ? Infinity : retainedChangeLeavesMax)

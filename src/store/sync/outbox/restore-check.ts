@@ -9,10 +9,13 @@
  * (`backupAtMs`). A device may also find that its cluster was *rebuilt*: it meets a new cluster of
  * the same name. That counts as a restore whose times are unknown, and so 0.
  *
- * A *dependent* write, such as an action, is one that waits for all work before it
- * (`dependent-writes.ts`). Those are paused during the check, because they may need the lost
- * writes. A write's *receipt* is what the device has noted of its acknowledgement. To *rebase* a
- * rejected write is to apply its user's change alone to the owners' value (`rebasing.ts`).
+ * During the check, the device pauses its *dependent* writes. Those are writes, such as actions,
+ * that must reach the owners after all earlier work (`dependent-writes.ts`), and so may need the
+ * writes that were lost.
+ *
+ * Two more words are used below. A write's *receipt* is what the device has noted of its
+ * acknowledgement. To *rebase* a rejected write is to apply its user's change alone to the owners'
+ * value (`rebasing.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -55,7 +58,10 @@ const pollMs = { first: 100, later: 2000, atRejected: 20_000 } as const
 const dependentsPauseMsMax = 30_000
 /** For this long after its check has begun, a device assumes that other devices resend too. */
 const othersResendMs = 12_000
-/** Allows for the latency of the handshake in which the server reports the backup's age. */
+/**
+ * The server's hello gives the backup's time as an age, from which the device computes `backupAtMs`
+ * by its own clock. The hello's latency makes that time too late, and this margin allows for it.
+ */
 const marginMs = 2000
 
 type Dependencies = Pick<
@@ -178,7 +184,8 @@ export class RestoreCheck {
         const isRunning = await this.#sleep(pollMs.later)
         if (!isRunning || this.#unchecked !== restore) return
       }
-      // A reload must find the lost writes waiting, or check them again.
+      // The entries that are to be resent must be on the disk before the restore is marked as
+      // checked. Otherwise a reload in between would neither resend them nor repeat the check.
       await this.#steps.rows.flushed()
       const value = utf8(String(restore.atMs))
       await storage.write([{ type: 'put', key: checkedKey, value }]).catch(() => undefined)
@@ -288,8 +295,9 @@ export class RestoreCheck {
   }
 
   /**
-   * Removes the retained writes that no restore could need any more. It waits for a server, because
-   * only a server can tell that there has been no restore, however long the device was away.
+   * Removes the retained writes that no restore could need any more. Age alone does not decide
+   * that, because there may have been a restore while the device was away. So nothing is removed
+   * until the device reaches a server, which would report such a restore.
    */
   #forgetOutlived(): void {
     if (this.isUnderWay || this.#state === 'stopped' || !this.#dependencies.connectivity.isReaching)

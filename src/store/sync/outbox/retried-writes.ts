@@ -56,7 +56,10 @@ export class RetriedWrites {
     return this.#steps.deduplication.own(call) !== undefined
   }
 
-  /** Answers a call that is not made again, because the write `request` stands for it. */
+  /**
+   * Answers a repeated call without executing it again. `request` is the id of the write that the
+   * call has made the first time.
+   */
   answerAgain(
     key: Uint8Array,
     request: RequestId,
@@ -128,8 +131,9 @@ export class RetriedWrites {
     this.#steps.invariants.mustHold()
     if (entry.receipt !== undefined)
       return Promise.resolve(this.#steps.storedHere({ entry, request, options }))
-    // The write is not acknowledged yet, so the retry waits for the same entry, which is sent ahead
-    // of the backlog (`true`). The retry has made no fresh read of the key (`false`).
+    // The write is not acknowledged yet, so the retry waits for the same entry. The `false` tells
+    // `wait` that this call is no update with a fresh read of the key. The `true` tells `wake` to
+    // send the entry ahead of the backlog.
     const outcome = this.#steps.callers.wait(entry, request, options, false)
     this.#failed.waitAgainIfRefused(entry)
     this.#steps.rows.update(entry)

@@ -134,8 +134,9 @@ export class WatchedItems {
   }
 
   /**
-   * Applies a record from owners, and returns the confirmed state. `isFromSource` is false for a
-   * read beside the feed that is followed, such as a `get` of an item of a watched list.
+   * Applies a record from owners, and returns the confirmed state. `isFromSource` is false if the
+   * record does not come from this watch's source, as when the app calls `get` for an item of a
+   * watched list.
    *
    * - A newer record replaces the one here.
    * - An earlier state of the same history is ignored: that owner lags.
@@ -179,7 +180,8 @@ export class WatchedItems {
   }
 
   /**
-   * Replaces whatever is here. The record is from all owners, or from the watch of the key's list.
+   * Replaces the item's record without comparing the two. Use it for a record that settles the
+   * matter: the answer of all owners, or the record that the watch of the key's list has.
    */
   replace(key: Uint8Array, record: WholeRecord): void {
     const item = this.#itemOf(key)
@@ -245,10 +247,10 @@ export class WatchedItems {
   }
 
   /**
-   * True if the record should stay on the screen although an owner has answered without it. That
-   * owner may lag, or may have lost the record. Or the key was deleted, and its tombstone has been
-   * garbage-collected (*reaped*). This last explanation is ruled out, or not yet believed, in three
-   * cases:
+   * True if the record should stay on the screen although an owner has answered without it. The
+   * record must go only if the key may have been deleted, and its tombstone garbage-collected
+   * (*reaped*). Otherwise the owner merely lags, or has lost the record. So the record stays in
+   * three cases:
    *
    * - The device has learned the record recently, and has not been away for long since.
    * - The device still has to hand the record to an owner.
