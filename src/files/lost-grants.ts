@@ -1,10 +1,10 @@
 /**
  * Evicts cached files after their access is revoked. Each file belongs to a *group*, such as one
- * board, and a *grant* lets a user read a group's files. A device drops the files of a group when
- * the app's file handler says that the user has lost that grant. A plain 403 does not say so: it
- * may come from a proxy, or be meant for another user who has logged in since. A *row* is the
- * device's metadata of one file, and the *catalog* is the client that asks the handler about a
- * file.
+ * board, and a *grant* lets a user read a group's files. A device drops the files of a group only
+ * when the app's file handler answers with `isForbidden`, which says that the device's own user may
+ * not read the file. A plain 403 is not enough: it may come from a proxy, or be meant for another
+ * user who has logged in since. A *row* is the device's metadata of one file, and the *catalog* is
+ * the client that asks the handler about a file.
  */
 import { diskError, isDelete, type TabMessage, type Row } from './device.ts'
 import type { RowCache } from './row-cache.ts'

@@ -1,6 +1,6 @@
 /**
- * Compares a device's metadata of its files (its *rows*) with the server's (the *catalog*). The
- * server is also called the *handler*, and the device's client for it is the *remote*. A row stands
+ * Compares a device's metadata of its files (its *rows*) with what the server has. The server's
+ * file routes are called the *handler*, and `catalog` is the client that asks them. A row stands
  * for an upload, for a copy that the server is to make, or for a delete. The row may be marked as
  * refused or as sent, but neither mark is final:
  *
@@ -12,8 +12,9 @@
  * A restore loses the files that arrived last. So `findLost` goes back from the newest sent file,
  * and ends at the first file that the server still has. Two things could end that search too early:
  *
- * - Ada uploads a new file after the restore. The server has it, but lacks older ones. So the
- *   search also runs after each upload, before the new file counts as sent.
+ * - Ada uploads a new file after the restore. The server has it, but lacks older ones. A search
+ *   that began at her new file would end there. So the sender runs the search after each upload,
+ *   and marks the new file as sent only afterwards.
  * - The answer to an upload was lost, so the file seems to have been sent at its retry. It may have
  *   arrived long before, and be in the backup although later files are not. So the search does not
  *   end at such a file (`Row.isUndated`).
@@ -161,7 +162,8 @@ export class Reconciler {
 
   /**
    * Clears the refusals whose grant has come. A refusal stays listed while the handler is asked, so
-   * that it does not flicker.
+   * that it does not flicker. A refused delete is left alone while a copy of its file is unsent,
+   * because probing it would delete the source of that copy.
    */
   async #clearGrantedRefusals(): Promise<void> {
     const { rows } = this.#dependencies
@@ -179,7 +181,7 @@ export class Reconciler {
     }
   }
 
-  /** Finds out whether the remote would still refuse a row. */
+  /** Finds out whether the server would still refuse a row. */
   #probeRefused(row: Row, withoutGrant: Set<string>): Promise<Finding> {
     const { catalog, closed } = this.#dependencies
     // A row without a `kind` is an upload.

@@ -25,7 +25,10 @@ const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileByte
 export interface SpoolDependencies {
   readonly rows: RowCache
   readonly cache: Cache
-  /** True for a file that is too large for the memory. Its parts are held as blobs on the disk. */
+  /**
+   * True for a file that is too large for the memory. Parts are stored for every file, but for such
+   * a file the spool also frees their bytes, and keeps only the blobs that are on the disk.
+   */
   readonly isOnDisk: boolean
 }
 
@@ -71,6 +74,7 @@ export class Spool {
     }
   }
 
+  /** Takes the next bytes from the network. `part` is only a chunk here, and no stored part. */
   async add(part: Uint8Array<ArrayBuffer>): Promise<void> {
     this.#buffered.push(part)
     this.#bufferedBytes += part.length

@@ -4,8 +4,9 @@
  * first call starts.
  *
  * A call that returns a promise waits until the index is whole and settled. *Whole* means that it
- * has been through the entire list, and *settled* that it has all that the device can know now. A
- * live value does not wait, and shows what there is. `README.md` has the design.
+ * has been through the entire list, and *settled* that it has all that the device can know now.
+ * Only `current` also waits until the index is *current*, which means that the list's change feed
+ * has caught up. A live value does not wait, and shows what there is. `README.md` has the design.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Collection } from '../store/api/collections.ts'

@@ -4,8 +4,8 @@
  *
  * A member lists, reads and appends, and each request gets an `answer` with its `id`. The relay
  * pushes other members' segments as `appended`, and the member returns flow-control credit by
- * `ack`. A writer who has lost a race sends `queue`, and appends when she gets `turn`, or gives up
- * by `release`.
+ * `ack`. A writer whose append has lost against another's joins the writers' queue by `queue`. She
+ * appends when she gets `turn`, or gives up by `release`.
  *
  * A mailbox is a log of *segments*. Its *listing* is their names, and its *head* is the newest
  * name.
@@ -26,10 +26,10 @@ export const socketSegmentBytesMax: number = 16 * 1024
 /** Flow control: the bytes of segments that a relay may push before the reader acknowledges them. */
 export const pushWindowBytes: number = 16 * 1024
 /**
- * Only a member who may write can queue, or a viewer could hold up the writers. So a `queue` frame
- * has a `proof`, which is a segment that the mailbox's key has signed. It has this number, while
- * real segments are numbered from 1. So a proof is never stored, and a viewer cannot download one
- * and pass it off as her own.
+ * Only a member who may write can queue, because a viewer could otherwise hold up the writers. So a
+ * `queue` frame has a `proof`, which is a segment that the mailbox's key has signed. That segment
+ * has the number 0, while real segments are numbered from 1. So a proof is never stored, and a
+ * viewer cannot download one and pass it off as her own.
  */
 export const proofNumber = 0
 /** No request has this id. An answer with it only tells the head. */

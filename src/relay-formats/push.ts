@@ -10,9 +10,10 @@ import { sealedNoticeBytes } from './notice-size.ts'
 import { signRequest, verifyRequest } from './signed-request.ts'
 
 /**
- * A browser's push subscription (RFC 8291), with its VAPID pair (RFC 8292). Keys are in base64url.
- * The VAPID pair is the browser's, and not the relay's, because a subscription accepts only one
- * such key. The browser gives the pair to each of its relays, so that all of them can push to it.
+ * A browser's push subscription (RFC 8291), with its VAPID pair (RFC 8292), the keys with which a
+ * sender signs its pushes. Keys are in base64url. A subscription accepts pushes from only one VAPID
+ * key, but a browser may use several relays. So the pair is the browser's, which gives it to each
+ * of its relays.
  */
 export interface Subscription {
   readonly endpoint: string
@@ -75,8 +76,8 @@ export function encodeRequest(
 }
 
 /**
- * Verifies and parses a request, and drops its unknown fields. Returns `'proof'` if the signature
- * is wrong, and `'malformed'` if the payload is invalid.
+ * Verifies and parses a request to the mailbox `id`, and drops its unknown fields. Returns
+ * `'proof'` if the signature is wrong, and `'malformed'` if the payload is invalid.
  */
 export function decodeRequest(
   id: string,

@@ -2,17 +2,17 @@
  * The rows of a storage in LevelDB (`classic-level`): how keys are laid out, and the few calls that
  * the storage needs.
  *
- * LevelDB is a log-structured merge tree: a write is appended to a log and flushed, and sorted
- * tables are merged in the background. After a failed write its log may end in half a record, after
- * which later records would be unreadable: an engine that failed once must be closed and opened
- * again before the next write. The caller does that.
+ * LevelDB is a log-structured merge tree: a write is appended to a write-ahead log and flushed, and
+ * sorted tables are merged in the background. After a failed write its log may end in half a
+ * record, after which later records would be unreadable: an engine that failed once must be closed
+ * and opened again before the next write. The caller does that.
  *
  * Beside the rows, the database has their *total*: the bytes of all keys and values, which each
  * commit updates for the storage's limit. Bytes that count towards the total are *accounted bytes*.
  * They leave out the checksum that each stored value begins with.
  *
- * `filesystem-storage.ts` is the caller. LevelDB has two kinds of log: the write-ahead log with the
- * commits, and an *info log*, which is a text file of diagnostics.
+ * `filesystem-storage.ts` is the caller. LevelDB's *info log* is not the write-ahead log, but a
+ * text file of diagnostics.
  */
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -168,8 +168,8 @@ export class LevelEngine {
   }
 
   /**
-   * Stored row of `key`. Synchronous: twice as fast as waiting for a thread, as long as the keys
-   * are few.
+   * Returns the stored row of `key`. The read is synchronous, which for a few keys is twice as fast
+   * as `getMany`, since that waits for a thread.
    */
   get(key: Uint8Array): Uint8Array | undefined {
     return asUint8Array(this.#level.getSync(inSpace(Space.row, key)))
@@ -259,7 +259,8 @@ export class LevelEngine {
 
   /**
    * The free space that the next compaction may need, which deletes its input only at its end. That
-   * input is all of the levels 0 and 1, or at most 25 tables of 2 MiB. Two logs may be flushed too.
+   * input is all of the levels 0 and 1, or at most 25 tables of 2 MiB. Another 8 MiB are for two
+   * write-ahead logs, which may be turned into tables meanwhile.
    */
   compactionBytes(): number {
     // Each line of the statistics begins with a level, its number of files, and its size in MiB.
@@ -308,8 +309,9 @@ export async function loadEngine(): Promise<typeof import('classic-level')> {
 
 /**
  * Counts the unreadable log sections that LevelDB has skipped, which it reports only in its info
- * log. Another process renames that file even when it fails to open the database, so both names are
- * checked. `before` is the inode of the previous run's info log.
+ * log. If a second process tries to open the database, it renames our `LOG` to `LOG.old`, even
+ * though it then fails. So both names are checked. `before` is the inode of the previous run's info
+ * log, which is skipped.
  */
 async function countDroppedSections(path: string, before: bigint | undefined): Promise<number> {
   let dropped = 0

@@ -2,7 +2,7 @@
  * The consumer of actions, the commands that devices queue for a back end (`README.md`). It keeps a
  * FIFO queue for each device that has work, and fills the queues from three kinds of change feed:
  *
- * - The *inboxes* have each device's actions.
+ * - The *inboxes* have each device's actions. They are spread over several lists (`inboxScopes`).
  * - The list `begun` has *copies* of the actions in progress. A device can take an action out of
  *   its inbox at any time, and the copy lets the back ends finish one that is half done.
  * - The list `stuck` has the actions that keep failing, and the operator's orders to retry or
@@ -171,9 +171,10 @@ export class BackEnd implements ActionServer {
   }
 
   /**
-   * Announces the stop first, so that the other back ends take over this one's senders. They still
-   * wait for the actions that it is running. It leaves the group only when those have ended, by
-   * aborting `#lifetime`, so that nobody takes over an action that it still runs.
+   * Announces the stop first, so that the other back ends take over this one's senders. The others
+   * still wait for the actions that are running here. This back end leaves the group, by aborting
+   * `#lifetime`, only when those actions have ended. So no other back end takes over an action that
+   * is still running.
    */
   async #stop(): Promise<void> {
     this.#dependencies.group.announceStop()

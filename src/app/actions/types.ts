@@ -16,9 +16,10 @@ import type { ActionDefinitions } from './definition.ts'
  * - `'input'`: its input does not fit the schema.
  * - `'unknown'`: no back end has an action of that name.
  * - `'failed'`: `decide` kept throwing, or kept crashing back ends.
- * - `'conflict'`: it stayed undecided while another action waited for its claim. Or a restore from
- *   a backup has brought back a refused action that the user had tried again. Only one of the two
- *   tries may then run, and the other gets this code.
+ * - `'conflict'`: it had claimed something that only one action may have, such as a seat, and
+ *   stayed undecided while another action waited for that claim. Or a restore from a backup has
+ *   brought back a refused action that the user had tried again. Only one of the two tries may then
+ *   run, and the other gets this code.
  * - `'old'`: a page of 0.3.0 sent it over 60 days ago, and its answer may have expired.
  * - `'abandoned'`: it kept failing and was given up, or the servers lost its answer when they were
  *   restored from a backup. It may be partly done.
@@ -115,9 +116,10 @@ export interface ActionsState<Definitions extends ActionDefinitions = ActionDefi
 /** A user's actions on this device. */
 export interface Actions<Definitions extends ActionDefinitions = ActionDefinitions> {
   /**
-   * Sends an action, also offline. It is `waiting` within the call. Resolves to its id when it is
-   * stored, as a write does. It runs when the writes, the text and the files that were awaited
-   * before it are on the server, or refused. With `waitForFiles: false` it waits for no file. Fails
+   * Sends an action, also offline. `live()` lists it as `waiting` at once. Resolves to its id when
+   * it is stored, as a write does. The action waits for the earlier work: the writes, edits of
+   * shared text and added files whose calls you had awaited before `send`. It runs once each of
+   * those is on the server, or is refused. With `waitForFiles: false` it waits for no file. Fails
    * with `ERR_OVERLOADED` while too many actions wait.
    *
    * Refused work holds no action back, so let `decide` check that what it needs is there. An action
@@ -151,8 +153,9 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
    */
   dismiss(id: string): Promise<void>
   /**
-   * Returns the sync state of the peer, with its actions. That is not `'on the server'` while an
-   * action waits for its answer, and it is `'refused'` while a refusal is listed. A stuck action still waits.
+   * Returns the sync state of the peer, with its actions. The state is not `'on the server'` while
+   * an action waits for its answer, which a stuck action does too. It is `'refused'` while a
+   * refused action is listed.
    *
    * @example actions.sync().subscribe(state => render(state))
    */

@@ -138,8 +138,8 @@ export class FollowedLists {
   /**
    * Call this once all lists are open. A list that the checkpoint has, but that was not opened, has
    * vanished from the view since the checkpoint was saved. A vanished source may have left rows
-   * behind, which a scan of the targets finds. If a target has vanished, the sources are scanned,
-   * because only they tell which rows should exist and where.
+   * behind, which a scan of the targets finds. If a target has vanished, the sources are scrubbed,
+   * which computes again which rows should exist, and in which targets.
    */
   scanForVanished(): void {
     const kinds = new Set([...this.#unopenedPositions.values()].map(({ kind }) => kind))
@@ -154,8 +154,9 @@ export class FollowedLists {
 
   scan(list: FollowedList, kind: ScanKind): void {
     if (list.kind === 'source') this.epoch += 1
-    // If the list's feed has no cursor yet, a write during the scan could be missed by both. That
-    // feed requests a scan itself once it has a cursor (`#onFeedSkipped`).
+    // If the list's feed has no cursor yet, a write during the scan could be missed by the scan,
+    // which has passed its entry, and by the feed, which begins later. That feed requests a scan
+    // itself once it has a cursor (`#onFeedSkipped`).
     if (list.feed.cursor !== undefined) this.scans.request(list, kind)
   }
 

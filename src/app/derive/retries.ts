@@ -16,8 +16,8 @@ import type { Reads } from './reads.ts'
  *
  * - `failed`: an error. The view does not count as settled until this work has succeeded.
  * - `refused`: a write that needs somebody to change something, such as a grant.
- * - `unconfirmed`: the work has read from only a quorum (`reads.ts`). It is repeated when all
- *   owners answer.
+ * - `unconfirmed`: an owner was away, so the work has read from only a quorum, and may have missed
+ *   a write that only that owner has (`reads.ts`). It is repeated when all owners answer.
  */
 export type Reason = 'failed' | 'refused' | 'unconfirmed'
 

@@ -8,7 +8,7 @@
  * of Ben's edit need not wait for the whole import.
  *
  * An `item` is the key of an event in the stored queue, and a `group` has the events of one
- * collection. A *strand* is a partition of the work queue in memory, whose items run in order
+ * collection. A *strand* is a set of items in memory that run one after the other
  * (`runtime/strands.ts`). The events are sharded among the back ends (`shards.ts`), and `isMine`
  * tells which are this one's.
  */
@@ -36,8 +36,8 @@ const pollMs = 250
 const pageItemsMax = 256
 
 /**
- * Names the scan that would find an item. A scan reads the changes of one collection in one list of
- * the queue.
+ * Names the scan that would find an item. The stored queue is spread over several lists, and a scan
+ * reads the changes of one collection in one of them.
  */
 const scanOf = (item: string): string => `${groupOf(item)}:${queueOf(item)}`
 
@@ -61,9 +61,10 @@ export class Overflow {
   }
 
   /**
-   * Takes a change into memory, or notes the scan that will find it later. A change that is another
-   * back end's to run is taken only while less than half of the limit is in use, so that the rest
-   * stays free for this back end's own changes.
+   * Takes a change into memory, or notes the scan that will find it later. Another back end's
+   * change is not run here, unless this back end takes its shard over. So it is taken only while
+   * less than half of the limit is in use, so that the rest stays free for this back end's own
+   * changes.
    */
   offer(item: string): void {
     const count = this.#dependencies.changesIn(groupOf(item))

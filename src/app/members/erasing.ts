@@ -14,8 +14,9 @@ import { erasingOf } from './stored.ts'
 import type { ServeTeamsOptions } from './types.ts'
 
 /**
- * Lists the names of the lists, or of the plain keys, that a grant for `prefix` covers. The
- * platform provides this function.
+ * Lists the names of the lists, or of the plain keys, that a grant for `prefix` covers. `rest`
+ * matches what may follow the prefix, which by default is a separator or nothing. The platform
+ * provides this function.
  */
 export type NamesUnder = (
   peer: Peer,
@@ -54,9 +55,9 @@ export function eraseDeletedTeams(dependencies: EraserDependencies): void {
 
 /**
  * Makes sure that the team is deleted and has no members. The back ends agree on a team's state by
- * consensus (`agree`), and then copy it to the lists of members (`settle`). A crash may have cut
- * that copying short. And after a restore from a backup, the team may be in this queue although its
- * agreed state is not deleted. So both steps are repeated.
+ * consensus (`agree`), and then copy that state to the stored lists that say who is in the team
+ * (`settle`). A crash may have cut that copying short. And after a restore from a backup, the team
+ * may be in this queue although its agreed state is not deleted. So both steps are repeated.
  */
 async function close(memberships: Memberships, team: string): Promise<void> {
   const { refusal } = await memberships.agree(team, { type: 'delete' }, undefined, randomDigits())

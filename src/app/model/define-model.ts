@@ -47,9 +47,10 @@ const reservedNames = new Set(
  * Checks an app's collections and roles, and returns the model that the page, the server, tests and
  * commands share. The server then refuses each write that does not fit. Throws `ERR_OPTIONS`.
  *
- * Only a user's own change is validated. If her write is refused for something else, such as a
- * teammate's edit that a restore has lost, her device rebases her change onto the server's value.
- * That needs a data type, since the value of a codec is one piece.
+ * Only a user's own change is validated. But her write carries the entry's whole value, which may
+ * include a teammate's edit that the server has lost in a restore. If the write is refused because
+ * of that edit, her device applies her own change to the server's value instead. That works only
+ * with a data type, since the value of a codec cannot be split into changes.
  *
  * @example const declared = defineModel({ collections: { notes: { of: text() } }, private: { notes: 'write' } })
  */
@@ -237,6 +238,7 @@ function checkedDeclaration(
   const { schema, encrypted, merge, of, codec } = given as CollectionDeclaration
 
   // The values are of one of three kinds: shared text, a data type (`of`), or a codec with a merge.
+  // A type or codec that is already wrapped by `encrypted`, with its keys, has an `inner`.
   const isWrappedWithKeys = (): boolean => 'inner' in Object(of ?? codec)
   const isText = reader.boolean('sharedText', false)
   if (isText)

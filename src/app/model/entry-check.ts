@@ -28,7 +28,8 @@ import { EditSteps, type StepEdit } from './steps.ts'
 import { isAsynchronyError } from './run-schema.ts'
 
 /**
- * Returns the user of a page, and her device. A back end and a command have none, and so no limits.
+ * Returns the user of a page, and her device. In a back end or a command there is no user, so it
+ * returns `undefined`, and no role's limits apply.
  */
 type Writer = () => (PageUser & { readonly peerId: string }) | undefined
 
@@ -110,7 +111,8 @@ function verdictOn(
   const isCodecPut = siblings === undefined && value !== undefined
   const permissionError = isCodecPut ? undefined : permissionErrorOf(write, limits, who)
   if (permissionError !== undefined || limits.if === undefined) return permissionError
-  // `known` is `undefined` if the entry's value before the write is not known.
+  // `known` is `undefined` if the page does not know the value before the write. That differs from
+  // `{ before: undefined }`, which says that the entry had no value.
   const known = siblings && { before: write.effect?.before() }
   const edit = { ...stepEditOf(write, limits, who), known }
   return steps.begins(JSON.stringify([list, id]), edit) ? writeStep : undefined

@@ -3,9 +3,10 @@
  * positions there is another. So moving an item rewrites only that item. `order.ts` calls this.
  *
  * The library `fractional-indexing` makes *keys* with that property. A key is a whole number,
- * followed by an optional fraction. A position is a *path* of such keys, like the section number
- * 5.2.1. For example, `52051234` is the path of the keys `52` and `51234`. The reasons for this
- * form:
+ * followed by an optional fraction. Its first digit says how long the whole number is. So `51` and
+ * `52` are successive whole numbers, and `51234`, which is `51` with the fraction `234`, lies
+ * between them. A position is a *path* of such keys, like the section number 5.2.1. For example,
+ * `52051234` is the path of the keys `52` and `51234`. The reasons for this form:
  * - A single key grows by a digit with every few inserts at one place. A path instead goes one
  *   level down, where further inserts count in short whole numbers again.
  * - The last key of a new position is random, so two people who insert at one place get different
@@ -43,8 +44,8 @@ const damagedCharactersMax = 128
 const randomDigits = 7
 
 /**
- * What an item is sorted by: its position, and then its id. So any two items have space between
- * them, whatever their positions are.
+ * What an item is sorted by: its position, and then its id. Ids are unique, so a new position fits
+ * between any two items, even if their own positions are equal.
  */
 export function rankOf(position: string, id: string): string {
   const path = position.split(separator).every(isKey)

@@ -2,10 +2,11 @@
  * Admission control on a full disk: says how much of the last free space a write of the app
  * framework may use.
  *
- * A storage keeps a *reserve* of space, and each kind of write may fill a share of it, which is 0
- * for ordinary data. The harder it is for a user to cause a kind of write, the larger its share.
- * For example, Ada can cause any number of logins, but those stop at three eighths. So there is
- * still space for the writes that remove her from a team, or erase her account.
+ * A storage keeps a *reserve* of space, and each kind of write has a *share*: it is taken only
+ * until that fraction of the reserve is full. Ordinary data has the share 0. The harder it is for a
+ * user to cause a kind of write, the larger its share. For example, Ada can cause any number of
+ * logins, but those stop at three eighths. So there is still space for the writes that remove her
+ * from a team, or erase her account.
  *
  * This file sees only a write's key and value. Where those do not tell the kind, the writer puts a
  * marker at a fixed position in them (`keys/removal-keys.ts`).
@@ -26,9 +27,9 @@ import { elementsOf, fieldsOf, jsonOf } from './untrusted-json.ts'
  */
 const shares = {
   /**
-   * The record of a delete in an entry's history (its audit log), written without the entry's
-   * values. Until that record is stored, the delete waits in a queue together with those values,
-   * and so has freed no space.
+   * The record of a delete in an entry's history (its audit log). A delete waits in the queue of
+   * changes, together with the entry's old value, until this record is stored. So it frees no space
+   * before that. On a full server the record is written *bare*, without the old value.
    */
   bareHistory: 2 / 8,
   /** A user must be able to log in, to free space. */

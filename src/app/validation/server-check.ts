@@ -5,7 +5,8 @@
  *
  * The writer is the *holder* of a *ticket*, a signed access token that lists her *grants*, which
  * are permissions on key prefixes (`labels.ts`). A role's *limits* restrict which changes she may
- * make. They do not apply under the app's *own* grants, which its `login` has added.
+ * make. The app's `login` may add further grants to a ticket. Those belong to no role, so a write
+ * that one of them covers has no limits.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
@@ -156,8 +157,9 @@ function needsLaterModel({ ageMs }: CheckedWrite, reason: string): Verdict {
 }
 
 /**
- * Checks that a key names an entry of the collection. Under any other key, a value would take
- * space, and no listing of the collection would show it.
+ * Checks that a key names an entry of the collection. Under any other key, such as that of an edit
+ * of shared text (`documentOf`), a value would take space, and no listing of the collection would
+ * show it.
  */
 function faultOfKey(
   { name, options }: CheckedCollection,

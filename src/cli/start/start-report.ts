@@ -14,7 +14,10 @@ import { pairs } from '../shell/terminal/table.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { terminalLogger, type TerminalLogger } from '../shell/report/terminal-logger.ts'
 
-/** Reports that the peer is running. */
+/**
+ * Reports that the peer is running. `data` is its data folder. With `isOnLan` (the flag `--lan`),
+ * the text also shows the addresses by which a page can join.
+ */
 export async function reportReady(
   peer: Peer,
   data: string,
@@ -131,8 +134,8 @@ export function reportMoves(
 }
 
 /**
- * Warnings of the peer, from its first moment on: refusals, addresses that cannot be used, failures
- * of the storage.
+ * Returns the logger to create the peer with, so that even the warnings of its start are printed.
+ * They tell of refusals, of addresses that cannot be used, and of failures of the storage.
  */
 export function startLogger(
   terminal: Terminal,

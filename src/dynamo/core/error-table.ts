@@ -154,12 +154,12 @@ export interface ErrorTable {
   ERR_NOT_KNOWN_YET: 'QuorumError'
   /**
    * On the command line, the key has several concurrent values, so nothing was written. In a
-   * program, an update was made on top of an earlier edit that failed at the same moment. Or
-   * others went on changing the key of `agree`, or a row of `derive`. Or another entry is at the
-   * destination of a move, and `details.refusal` is `'entry exists'`.
-   * @remedy Look at the values with `dynamesh get`, and then repeat the command with `--resolve`.
-   * In a program, repeat the call. Let only one version of `rows` write a derived list. Give a move
-   * another `newId`.
+   * program, there are three causes. An update was made on top of an earlier edit that failed at
+   * the same moment. Or others went on changing the key of `agree`, or a row of `derive`. Or
+   * another entry is at the destination of a move, and `details.refusal` is `'entry exists'`.
+   * @remedy On the command line, look at the values with `dynamesh get`, and repeat the command
+   * with `--resolve`. Repeat an update or an `agree`. For `derive`, let only one version of `rows`
+   * write the list. For a move, give another `newId`.
    */
   ERR_CONFLICT: 'QuorumError'
   /**
@@ -407,8 +407,9 @@ export interface ErrorTable {
    * No server can check this write yet. The servers lack the app's model, theirs is older than the
    * page's, or too few of them answer. A device keeps the write and tries again, and an `error` event
    * tells of that.
-   * @remedy Finish the deploy, and start each server with the model. If the message names a field that
-   * the app has dropped before a server of 0.11.0 ran it, add it to `dropped` of its collection.
+   * @remedy Finish the deploy, and start each server with the model. If the message names a field
+   * that you removed before a server of 0.11.0 first ran the model, add that field to `dropped` of
+   * its collection.
    */
   ERR_DEFERRED: 'QuorumError'
   /**
@@ -470,8 +471,8 @@ export interface ErrorTable {
    */
   ERR_INVITE: 'ConfigError'
   /**
-   * The secret is empty, is easy to guess, or is not one line of text. Or a file has something
-   * beside it, such as quotes, that may or may not belong to it.
+   * The secret is empty, is easy to guess, or is not one line of text. Or its file has further
+   * characters, such as quotes, that may or may not be part of the secret.
    * @remedy Make one with `createSecret()` or `dynamesh secret`, or take away what the message
    * names.
    */
@@ -484,7 +485,8 @@ export interface ErrorTable {
   /**
    * A relay's mailbox could not be used. The relay is away, keeps no mailboxes, has refused this
    * group, or has sent data that no member has signed. The device has lost nothing.
-   * @remedy The message names the cause. A peer tries again by itself, but repeat `eraseMailbox`.
+   * @remedy The message names the cause. A peer retries its sync by itself. If `eraseMailbox` has
+   * failed, call it again.
    */
   ERR_MAILBOX: 'NetworkError'
   /**

@@ -49,8 +49,9 @@ export interface GroupPeople {
   readonly members: readonly Person[]
   /**
    * The person with this `id`, or whose device has or had this peer id, such as the `writer` of a
-   * `lastChange`. It also finds people who were removed. Like the author of a commit in git, a
-   * writer is not signed. With the option `history`, a device that two people claim is nobody's.
+   * `lastChange`. It also finds people who were removed. The `writer` of a change is not signed, so
+   * a member could forge it, like the author of a commit in git. With the option `history`, the
+   * result is `undefined` for a device that two people claim as theirs.
    *
    * @example const author = groups.people.of(peer).snapshot()?.personOf(peer.peerId)
    */
@@ -119,7 +120,8 @@ export interface LockoutResult {
   /**
    * The ids of the groups in which the lost device stays, until somebody replaces their link. That
    * happens if the group has no owner, or if the user has only its read-only link. It also happens
-   * if a thief has locked the user out first, or has led this device to a link of his own.
+   * if a thief has locked the user out first. Or the thief has used the lost device to put a link
+   * of his own into her list of groups, so that the lockout has missed the real group.
    */
   readonly unlockable: readonly string[]
 }
@@ -254,10 +256,10 @@ export interface People {
    * Takes the link of `deviceLink`. Both devices then have the groups of both. Resolves to false for
    * any other link, and if `confirm` declines. The call needs a relay.
    *
-   * If both devices had joined a group, they become one member there. Later groups, their labels
-   * and her name follow when a page first opens a group, and at each `groups.sync()`. A group that
-   * one device forgets stays on the others, which may have unsent edits. Until all have forgotten
-   * it, the device link restores it.
+   * If both devices had joined a group, they become one member there. A device learns of groups
+   * that the other joins later, and of changes to their labels and to her name, when a page first
+   * opens a group, and at each `groups.sync()`. A group that one device forgets stays on the
+   * others, which may have unsent edits. Until all have forgotten it, the device link restores it.
    *
    * @throws StoreError `ERR_INVITE` if the link is cut short or damaged
    * @example await groups.people.linkDevice(location.href, { confirm: () => confirm('Did you make this link?') })
@@ -301,9 +303,10 @@ export interface People {
    * The edits of this device that the group never got, because the user was removed or has become a
    * viewer. They stay listed after a new invitation. It works offline.
    *
-   * Edits from her last visit before the removal have `mayHaveArrived`, because her device cannot
-   * know whether the owner had fetched them. Older edits that an owner has given up by `force` are
-   * listed only after a new invitation.
+   * The edits from her last visit before the removal are listed even if her device has sent them,
+   * because it cannot know whether the owner had fetched them in time. They have `mayHaveArrived`.
+   * An owner who has used `force` may have given up older edits too. Those are listed only after a
+   * new invitation.
    *
    * @example const { edits, file } = await groups.people.unsentEdits(group.id)
    */
@@ -339,8 +342,8 @@ export interface People {
    *
    * Her id changes, and her open invitations end.
    *
-   * @returns the groups that keep the device: they have no owner, she has only a read-only link, or
-   * a thief has locked her out first or has led this device to a link of his own
+   * @returns the groups in which the lost device stays, for one of the reasons that
+   * `LockoutResult.unlockable` lists
    * @throws StoreError `ERR_MAILBOX` with the outcome `'indeterminate'` if a relay is away. The
    * lockout has then begun, and each visit or a further call goes on with it
    * @example const { unlockable } = await groups.people.lockOut()

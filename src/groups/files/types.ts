@@ -15,10 +15,11 @@ export interface GroupFilesOptions {
    * Read the entries with `entries`, `get`, `range` or `neededFilesOf`, and not from a live value
    * or a copy in memory, so that the device sees which collections you have read. That matters for
    * `encrypted` values and Yjs documents, which the device cannot search for references itself. In
-   * a group with those, it gives a file up only if this function has listed the file before, and no
-   * longer does. The later call must also have read each such collection that the earlier call had
-   * read. Other reads that the page makes while this function runs are taken for its own, so an
-   * unused file may stay.
+   * a group with such values, the device compares two calls of this function. It lets the relay
+   * delete a file only if an earlier call has listed the file, and a later call does not. The later
+   * call must also have read every collection of such values that the earlier call read. If your
+   * page reads something else while this function runs, the device counts that as a read of this
+   * function, so an unused file may stay.
    */
   readonly needed: (peer: Peer) => Promise<Iterable<FileReference | null | undefined>>
   /** The largest file that `add` takes and `get` downloads. @default 32 MB */

@@ -61,7 +61,10 @@ export const usageOf = (labels: readonly string[]): Usage =>
 export const storedBytesOf = ({ segments, bytes }: Usage): number =>
   bytes + segments * overheadBytes
 
-/** What an append would do to its mailbox. The payer of `after` is the writer. */
+/**
+ * What an append would do to its mailbox. The caller gives the writer's address as `after.payer`,
+ * and `checkQuotas` decides whether that address or `before.payer` pays.
+ */
 export interface UsageChange {
   readonly before: Usage
   readonly after: Usage

@@ -19,7 +19,7 @@ interface CircuitEnd {
   readonly to: Circuits
   /** The number that the circuit has at the other connection. */
   readonly circuit: number
-  /** The bytes that this end may still send. */
+  /** The bytes that this connection's peer may still send on the circuit. */
   creditBytes: number
 }
 
@@ -88,6 +88,7 @@ export class Circuits {
     }
   }
 
+  /** Opens a circuit for the peer `from`. `to` is `undefined` if the other peer is not here. */
   open(circuit: number, from: PeerId, to: Circuits | undefined): boolean {
     // A peer opens odd numbers, and the relay even ones.
     if (circuit % 2 === 0 || this.#routes.has(circuit)) return false

@@ -54,8 +54,8 @@ export function drawForgetting(random: Prng): Forgetting {
 }
 
 /**
- * One owner orders the others by a message to reap a tombstone. This draws how many in a thousand
- * of those messages are lost. At a high rate, one owner reaps long before the next.
+ * To reap a tombstone, one owner sends the others a message with that order. This draws how many in
+ * a thousand of those messages are lost. At a high rate, one owner reaps long before the next.
  */
 export function drawOrderLoss(random: Prng, forgetting: Forgetting): number {
   return forgetting === 'never' || random.below(2) === 0 ? 0 : random.below(700)
@@ -71,7 +71,8 @@ export function drawGrace(random: Prng, forgetting: Forgetting): number {
  * True for a fault that this mode allows. An `outliving` run leaves out two groups of faults. A
  * peer must measure how long it was away, so its monotonic clock must not drift and its timers must
  * be punctual, although its wall clock may be wrong. And no disk takes damage, because a returning
- * peer may discard its copies, which could be the only other ones.
+ * peer may discard its copies. If the other copy of a key were damaged meanwhile, none would be
+ * left.
  */
 export function isAllowedFault(forgetting: Forgetting, kind: FaultKind): boolean {
   if (forgetting === 'reaping') return shorterThanGrace.has(kind)

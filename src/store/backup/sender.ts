@@ -58,8 +58,8 @@ export class Sender {
   tip: Tip
   /**
    * Fields for the headers of the next segments, which `maintenance.ts` updates. `noted` is the
-   * segment number that the server has recorded on its own disk. `hasBase` is true once the bucket
-   * has had a snapshot, a full copy of the server's rows.
+   * last segment number that `checkpoint` has stored on the server's own disk (`#send` says why).
+   * `hasBase` is true once the bucket has had a snapshot, a full copy of the server's rows.
    */
   readonly headFields: { noted: number; hasBase: boolean }
   readonly ended: Promise<void>
@@ -130,7 +130,10 @@ export class Sender {
     return this.#sending?.rows.size === 0 ? undefined : this.#sending?.sent.promise
   }
 
-  /** Sends a segment that ends after this call, also without rows. */
+  /**
+   * Has the next segment sent, even if it has no rows. Resolves to the new tip, up to which the
+   * bucket has all rows that were added before this call.
+   */
   async cut(): Promise<Tip> {
     const tip = await this.#requestUpload()
     if (tip === undefined) throw new StoreError('ERR_CLOSED', 'The backup has stopped.')

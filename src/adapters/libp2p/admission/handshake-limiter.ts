@@ -78,8 +78,9 @@ export class HandshakeLimiter {
   }
 
   /**
-   * Refunds the permit of a handshake whose peer was admitted, so that the next may begin. A peer
-   * that keeps reconnecting gets one refund in `cooldownMs`.
+   * Refunds the permit of a handshake whose peer was admitted, because the rate limit is meant only
+   * for handshakes that admit nobody. A peer gets at most one refund in `cooldownMs`, so one that
+   * keeps reconnecting is still limited.
    */
   refund(peer: string): void {
     const nowMs = this.#clock.monotonicMs()

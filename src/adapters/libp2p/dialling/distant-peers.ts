@@ -64,7 +64,10 @@ export class DistantPeers {
     this.#demand.connected(peer)
   }
 
-  /** Ends connections that are idle, and further ones near the connection limit. */
+  /**
+   * Closes the idle connections to distant peers. `connections` is how many this peer has in all.
+   * If that leaves fewer than `spareConnections` free, some that are not idle are closed too.
+   */
   closeIdle(connections: number): void {
     const { clock, table, connectionsMax } = this.#dependencies
     const surplus = connections - connectionsMax + spareConnections

@@ -82,7 +82,7 @@ function holdCandidates(stream: Stream): () => void {
   }
 }
 
-/** A message follows its length, and its first field is its type. */
+/** The bytes begin with a length prefix. The Protobuf message after it has its type in field 1. */
 function typeOf(message: Uint8Array): number {
   const reader = new Reader(message)
   reader.varint()

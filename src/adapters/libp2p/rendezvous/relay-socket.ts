@@ -49,7 +49,10 @@ export interface RelaySocketOptions {
    */
   readonly topic?: PeerId | undefined
   describeCircuit(peer: PeerId): Pick<AbstractMultiaddrConnectionInit, 'remoteAddr' | 'log'>
-  /** A peer has come or gone. A newcomer is one that has come after this peer. */
+  /**
+   * Called when a peer has come or gone, which `peers` tells apart. `isNewcomer` is true only for a
+   * peer that has arrived after this one had registered.
+   */
   changed(peer: PeerId, isNewcomer: boolean): void
   accepted(circuit: Circuit, peer: PeerId): void
   /** A slow transfer on a circuit to that peer has made progress. */
@@ -79,7 +82,7 @@ const pongTimeout = { waitMs: 1000, bytesPerMs: 8 } as const
 /**
  * A member that sends nothing waits for no answer, so it cannot tell a quiet group from a dead
  * socket. So it pings after this much silence. Another member's edit should arrive within five
- * seconds, which leaves three to replace the socket and to fetch the edit.
+ * seconds, which leaves three seconds to replace the socket and to fetch the edit.
  */
 const probeAfterMs = 2000
 /**
@@ -156,7 +159,10 @@ export class RelaySocket {
     return this.#addCircuit(this.#lastCircuit, peer, 'outbound')
   }
 
-  /** The socket may have died unnoticed, so it is pinged fast until the relay answers. */
+  /**
+   * Call when the socket may have died unnoticed. The heartbeat then pings fast until the relay
+   * answers, and `testPath` replaces the socket if a new one does better.
+   */
   doubt(): void {
     this.#heartbeat?.doubt()
     this.testPath()

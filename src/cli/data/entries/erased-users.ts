@@ -37,6 +37,7 @@ export class ErasedUsers {
     this.#options = options
   }
 
+  /** True if this user was erased. */
   async has(user: string): Promise<boolean> {
     return (await this.#readLockouts([erasedKey(user)])).size > 0
   }
@@ -100,7 +101,7 @@ export class ErasedUsers {
 
 /**
  * Returns the key of the lockout of the user whose private scope this is. `userGroup` names such a
- * scope by her encoded name or, if that is long, by `=` and its hash.
+ * scope by her encoded name. For a long name, it uses `=` and the hash of the name instead.
  */
 function lockoutKeyOfScope(scope: string): string | undefined {
   if (/^=[\da-z]{19}$/.test(scope)) return erasedKeyOfHash(scope.slice(1))

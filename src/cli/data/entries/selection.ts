@@ -1,8 +1,9 @@
 /**
  * Turns `--list`, `--collection`, `--team` and `--user` into a filter on keys, for `undo`, `export`
  * and `import`. A collection has a list for each team or user, which is named after both:
- * `tasks:firm` has the tasks of the team `firm`. That list, or its part `firm`, is called a *scope*
- * here, and a *group* in the help texts.
+ * `tasks:firm` has the tasks of the team `firm`. Such a list is called a *scope*, and a *group* in
+ * the help texts. `inScope` and `ofUser` use `scope` for just the team's or user's part of that
+ * name, here `firm`.
  */
 import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
@@ -39,7 +40,7 @@ export interface Selection {
   readonly list: string | undefined
   /** The team's id, if all of that team's data is meant. */
   readonly team?: string | undefined
-  /** True if the list may have such data. */
+  /** True if the list may have selected entries. */
   readonly has: (list: string) => boolean
   /** A finer test, for a selection whose lists may have other data too. */
   readonly hasEntry?: ((list: string, id: string) => boolean) | undefined

@@ -22,7 +22,7 @@ const editorNames = [
 
 type AppFile = readonly [path: string, content: string | Uint8Array]
 
-/** Returns the name of the app. An app with a server also names its cluster so. */
+/** Returns the name of the app. An app with a server uses it as the name of its cluster too. */
 export async function createApp(
   folder: string,
   starter: 'starter' | 'starter-p2p',

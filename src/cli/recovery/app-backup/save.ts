@@ -42,7 +42,8 @@ type AddFile = (name: string, file: string) => Promise<boolean>
 export async function saveApp(saving: Saving, write: Write): Promise<AppSummary> {
   const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
   const { readable, controller } = createTarPacker()
-  // Photos do not shrink, and trying would take the app's processor. Gzip is here for its checksum.
+  // Nothing is compressed, because photos do not shrink, and trying would take processor time from
+  // the app. Gzip is used only because its checksum reveals a damaged archive.
   const writing = pipeline(readable, createGzip({ level: 0 }), async chunks => {
     for await (const chunk of chunks) await write(chunk as Uint8Array)
   })
@@ -123,8 +124,9 @@ async function isBackup(file: string): Promise<boolean> {
 }
 
 /**
- * Adds the store's backup by way of a temporary file, because a tar entry needs its size first.
- * Returns the number of copies, or `undefined` for an app server that stores nothing.
+ * Adds the store's backup by way of a temporary file, because a tar entry needs its size first. The
+ * entry has the name under which an app's next start imports it (`appNames.restored`). Returns how
+ * many copies of keys the backup has, or `undefined` for an app server that stores nothing.
  */
 async function addStore(saving: Saving, file: string, add: AddFile): Promise<number | undefined> {
   const { access, terminal } = saving

@@ -20,8 +20,8 @@ export const keyBytesMax = 1024
 export const valueBytesMax: number = 1024 * 1024
 /**
  * Most siblings that a put may leave; at the limit the put is refused with `ERR_TOO_MANY_SIBLINGS`.
- * Repair and handoff are not refused by it, and neither are offline writes: all those of a member,
- * and one of each client.
+ * Repair and handoff may exceed the limit. So may all writes that a member has made offline, and
+ * one offline write of each client.
  */
 export const siblingsMax = 64
 /**
@@ -92,18 +92,19 @@ export const replicasMax = 16
  */
 export const walksCachedMax = 2048
 /**
- * Requests of this peer's own callers that may be in flight; past it the one that has waited
- * longest fails at once with `ERR_OVERLOADED`.
+ * Requests of this peer's own callers that may be in flight; a further one takes the place of the
+ * oldest request that has not begun yet, which fails with `ERR_OVERLOADED`. If all have begun, the
+ * new request fails.
  */
 export const requestsInFlightMax = 4096
 /**
- * Bytes of keys and values that this peer's own callers may have in flight; past it the write that
- * has waited longest fails at once with `ERR_OVERLOADED`.
+ * Bytes of keys and values that this peer's own callers may have in flight; past it the oldest
+ * write that has not begun yet fails with `ERR_OVERLOADED`.
  */
 export const requestBytesInFlightMax: number = 64 * 1024 * 1024
 /**
- * Keys that a storage incarnation may hold by default (`keysMax`); a new key past it is refused
- * with `ERR_MAX_KEYS`.
+ * Keys that a peer's storage may hold by default (`keysMax`); a new key past it is refused with
+ * `ERR_MAX_KEYS`.
  */
 export const keysMaxDefault = 10_000_000
 /**
@@ -182,9 +183,10 @@ export const forwardingPlacesMax = 16
  */
 export const knownCountersMax = 20_000
 /**
- * Newly created records and maps that a page remembers. An app may move a value by a put and a
- * later delete, and that delete then adds to the new value the fields that this version of the app
- * does not know. Each takes 1 or 2 kB.
+ * Newly created records and maps that a page remembers. Each takes 1 or 2 kB. They matter when an
+ * app moves a value by a put and a later delete. The old value may have fields that this version of
+ * the app does not know. At the delete, the page adds those fields to the new value, if it still
+ * remembers that value.
  */
 export const createdPartsMax = 50_000
 /** The most distinct keys or ids among the records and maps of `createdPartsMax`. */
@@ -210,8 +212,8 @@ export const movingMsMax = 600_000
  */
 export const cancelledCountsMax = 128
 /**
- * Replaces `cancelledCountsMax` with full replication, where a counter keeps a count for each
- * visit.
+ * Replaces `cancelledCountsMax` with full replication, where a counter keeps a count for each page
+ * load that has edited it.
  */
 export const cancelledVisitsMax = 4096
 /**

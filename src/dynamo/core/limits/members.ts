@@ -76,8 +76,8 @@ export const reserveUsersMax = 4096
  */
 export const watchersMax = 65_536
 /**
- * Bytes of items from which a page of a feed is full. A larger item is sent without its values,
- * which the reader then asks for.
+ * A page of a feed is full once its items have this many bytes. A larger item is sent without its
+ * values, which the reader then asks for.
  */
 export const feedPageBytes: number = 256 * 1024
 /**
@@ -91,7 +91,8 @@ export const feedRequestsMax = 4096
  */
 export const feedPlacesMax = 1024
 /**
- * Pages of resets that an owner keeps packed for further readers; a forgotten one is read again.
+ * Encoded pages of whole lists that an owner caches, for the next reader that is reset. A page that
+ * has left the cache is read from the storage again.
  */
 export const feedResetPagesMax = 64
 /**
@@ -100,8 +101,8 @@ export const feedResetPagesMax = 64
  */
 export const loggedListsMax = 65_536
 /**
- * Changes that a log keeps at least, or as many as its list has items. A reader that is further
- * behind is reset.
+ * A log keeps as many changes as its list has items, but at least this many. A reader that is
+ * further behind is reset.
  */
 export const logRowsMin = 1000
 /**
@@ -110,8 +111,9 @@ export const logRowsMin = 1000
  */
 export const logMsMax: number = 30 * 86_400_000
 /**
- * Bytes of devices' writes that wait at their coordinator for those before them; past it the device
- * sends a write again later.
+ * A coordinator keeps a device's writes in order, so a write may wait there for an earlier one.
+ * This limits the bytes of all such waiting writes. Past it a write is turned away, and its device
+ * sends it again later.
  */
 export const waitingPutBytesMax: number = 32 * 1024 * 1024
 /**
@@ -186,7 +188,10 @@ export const streamUnsentBytesMax: number = 64 * 1024 * 1024
  * new snapshot is sent.
  */
 export const streamLogBytesMax: number = 512 * 1024 * 1024
-/** Bytes from which an object of a continuous backup is merged no further. */
+/**
+ * A continuous backup merges its small objects in the bucket into larger ones. An object with this
+ * many bytes is merged no further.
+ */
 export const streamObjectBytes: number = 4 * 1024 * 1024
 /**
  * How long a call, such as an action or `agree`, waits for its writes to reach the continuous
@@ -260,8 +265,8 @@ export const comparedEntriesMax = 32_768
 /** Merkle hashes of partitions written in one batch. */
 export const sumRowsMax = 1024
 /**
- * Handshakes that a peer makes in a second that do not end with an admitted peer; further
- * connections are queued.
+ * Handshakes that a peer makes in a second; further connections are queued. A handshake that admits
+ * the other peer does not count, unless that peer keeps reconnecting.
  */
 export const handshakesPerSecondMax = 25
 /** Burst size of {@link handshakesPerSecondMax}. */
@@ -290,7 +295,10 @@ export const connectionsMaxNodejs = 256
  * needed, their connections are closed, least recently used first.
  */
 export const neighboursMaxNodejs = 96
-/** Connected peers that have a reservation at a relay; past it it refuses. */
+/**
+ * Connected peers that may have a reservation at a member that acts as a libp2p circuit relay.
+ * Further reservations are refused.
+ */
 export const relayGrantsMax = 1000
 /** Longest gossip message in bytes; a longer one is not decoded. (*wire*) */
 export const gossipBytesMax: number = 64 * 1024

@@ -8,10 +8,11 @@
  *
  * Each partition ranks the peers in a pseudo-random order of its own, its *walk* (`token.ts`,
  * `head-start.ts`). Each peer has a *capacity*, the most partitions that it may own
- * (`capacity.ts`). A stable matching then gives each partition the first peers of its walk that
- * have capacity left (`deferred-acceptance.ts`). First the durable owners are placed, then one
- * owner in each zone that should have one (`zones.ts`), then the others. A partition that finds no
- * suitable peer with capacity gets one by a swap with other partitions (`augmenting-path.ts`).
+ * (`capacity.ts`). Each partition then gets the first peers of its walk that have capacity left.
+ * Partitions compete for the same peers, and the Gale-Shapley algorithm for stable matching decides
+ * among them (`deferred-acceptance.ts`). First the durable owners are placed, then one owner in
+ * each zone that should have one (`zones.ts`), then the others. A partition that finds no suitable
+ * peer with capacity gets one by a swap with other partitions (`augmenting-path.ts`).
  *
  * When goals conflict, they count in this order: a partition has N distinct owners; it has enough
  * durable owners; no peer owns more than 1.67 times its share; the owners are in different zones.
@@ -56,7 +57,7 @@ export interface Ring {
   readonly partitions: number
   /** Owners that a partition has when there are enough members (N). */
   readonly replicas: number
-  /** Members that own something, sorted by peer id; those of weight 0 are left out. */
+  /** The members that can own partitions, sorted by peer id. Those of weight 0 are left out. */
   readonly members: readonly RingMember[]
   /**
    * What the ring cannot do with these members, in plain sentences: too few members, zones or

@@ -32,7 +32,10 @@ const numberBytes = 6
 const numberMax = 256 ** numberBytes - 1
 const stateBytes = 2 * numberBytes
 const checksumBytes = 4
-/** States that are closer together than this count as equally old. */
+/**
+ * This is added to the age of each state, so that no ratio of ages divides by zero, and states that
+ * are much younger than this count as about equally old.
+ */
 const ageMsMin = 100
 
 /** The cursor of a reader that has reached another state. */

@@ -1,16 +1,17 @@
 /**
  * A probation period against churn, called *settling*. A new device owns no partition at first, so
- * a short visit moves no data. It has weight 0 until it has been connected for `settleMs`, and then
- * joins the ring like any other peer. A device that returns after its eviction goes through the
- * same probation.
+ * a short visit moves no data. It has weight 0 until it has been connected for `settleMs` without a
+ * break, and then joins the ring like any other peer. A device that returns after its eviction goes
+ * through the same probation.
  *
  * If no server stores data, only tabs hold it, and they may close at any moment. So a new device
  * then joins at once, to add a copy. The exception is a device whose program has asked for a longer
  * probation than a browser's default.
  *
- * Until the device first owns a partition, the incarnation number in its member record is 0, also
- * after a reload. Any other peer's is at least 1. By that number, other peers know to leave the
- * device out of their membership views (`isTransientClient`).
+ * Until the device first owns a partition, the *incarnation* in its member record, which is the
+ * major part of that record's version number, stays 0, also after a reload. Any other peer's is at
+ * least 1. By that number, other peers know to leave the device out of their membership views
+ * (`isTransientClient`).
  */
 import { settleMsBrowser } from '../../core/limits.ts'
 import { storesData, type MemberRecord } from '../../core/members/member-record.ts'
@@ -20,7 +21,10 @@ import type { Membership } from './membership.ts'
 import { hasStoringServer } from './rings.ts'
 
 const checkEveryMs = 500
-/** After so long in contact with the cluster, a tab that cannot be reached counts as closed. */
+/**
+ * A new device needs time to connect to the other tabs. Only after it has been in contact with the
+ * cluster for this long does it take a tab that it cannot reach for closed.
+ */
 const meetMs = 5000
 
 export interface SettlingOptions {

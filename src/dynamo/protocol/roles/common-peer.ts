@@ -10,8 +10,9 @@
  * the others there by their field names.
  *
  * `receive` is the entry for messages, and `dispatch` hands each to its machine. `connected` and
- * `disconnected` are the entries for the network's events. The methods after them pass one
- * machine's events on to the others. Each machine is explained in its own file.
+ * `disconnected` are the entries for the network's events. Methods such as `reachabilityChanged`
+ * and `membersChanged` are called by one machine, and pass its event on to the others. Each machine
+ * is explained in its own file.
  */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -95,9 +96,11 @@ export interface RingPeerOptions
   readonly settledRing: string
   /** Replica id for new dots; see `membership/minting-id.ts`. @default the own one */
   readonly mintingId?: ReplicaId
+  /** The hints that the storage had at the start. */
   readonly hintRows: readonly ScannedRow[]
+  /** The stored Merkle hashes of the partitions. */
   readonly hashes: StoredHashes
-  /** The stored row at `contactKey`. */
+  /** The stored row at `contactKey`, from which `ClusterTime` and `Absence` resume. */
   readonly contactRow: Uint8Array | undefined
   /** The stored row at `unreceivedKey`, with the partitions that this peer has not received. */
   readonly unreceivedRow?: Uint8Array | undefined
@@ -394,7 +397,8 @@ export abstract class CommonPeer implements Routing {
 
   /**
    * Sets the servers through which a client reaches the other members. With none, it connects
-   * directly.
+   * directly. A member that thereby becomes *distant* (this peer keeps no standing connection to
+   * it) counts as reachable until the next dial.
    */
   useGateways(gateways: readonly PeerId[]): void {
     const before = this.view.present.map(peer => ({

@@ -81,10 +81,12 @@ export class GroupSync {
     await this.#list.changed({ cluster: invite.cluster, progress })
     if (await this.#people?.needsPeer(record.id))
       return this.#peerRuns.run(() => this.#runPeer(record.id))
-    // With unsent edits, no relay counts as synced.
+    // `syncedRelays` are the relays that have all of this device's edits. While an edit is unsent,
+    // there are none.
     const syncedRelays = progress.isInMailbox ? (record.syncedRelays ?? invite.relays) : []
     const mailboxes = await checkMailboxes(invite, rows, syncedRelays)
     const hasWork = mailboxes !== 'erased' && (await this.#hasFeatureWork(record))
+    // `storagesToMerge` are the group's storages from other links, which have yet to be merged.
     const needsPeer = mailboxes === 'different' || storagesToMerge(record).length > 0 || hasWork
     if (needsPeer) return this.#peerRuns.run(() => this.#runPeer(record.id))
     return mailboxes === 'erased' ? problems.erased : undefined
@@ -129,6 +131,7 @@ function problemOf(peer: Peer): string | undefined {
   const { mailbox, isInMailbox } = peer.group({ progress: true }).snapshot()
   if (mailbox === 'synced' && isInMailbox === true) return undefined
   if (mailbox === 'erased') return problems.erased
+  // With several relays, `mailbox` is the best of their states. That relay's problem is reported.
   const best = peer.status().mailboxes?.find(({ state }) => state === mailbox)
   return best?.problem ?? problems.unfinished
 }

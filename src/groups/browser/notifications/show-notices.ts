@@ -100,10 +100,10 @@ async function readEntries(): Promise<readonly Entry[]> {
 }
 
 /**
- * True if the entry's notice key belongs to the group's present link. Say that Ada removes Ben,
- * which moves the group to a new link. Ben still has the old key, and must not write to her screen
- * with it. This asks the group's own record, and not the entry, so the old key stops counting in
- * the same transaction that moves the group.
+ * True if the entry's notice key belongs to the group's present link, which the name of its
+ * `cluster` identifies. Say that Ada removes Ben, which moves the group to a new link. Ben still
+ * has the old key, and must not write to her screen with it. This asks the group's own record, and
+ * not the entry, so the old key stops counting in the same transaction that moves the group.
  */
 async function hasLink({ database, group, reader }: Entry): Promise<boolean> {
   const record = await withStore(database, 'groups', 'readonly', store =>
@@ -113,8 +113,9 @@ async function hasLink({ database, group, reader }: Entry): Promise<boolean> {
 }
 
 /**
- * Records a notice's sequence number, and resolves to how the notice is to be shown.
- * Resolves to `undefined` if it must not be shown: it is a replay, or its key was just withdrawn.
+ * Records a notice's sequence number, and resolves to how the notice is to be shown. Resolves to
+ * `undefined` if it must not be shown: it is a replay, or a page has removed or replaced the
+ * entry's notice key since `known` was read.
  */
 function markSeen(
   known: Entry,

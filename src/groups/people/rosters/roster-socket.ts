@@ -5,9 +5,9 @@
  *
  * The rosters lie in a mailbox, which is a log of *segments*. `list` gives the names of those
  * segments, and `wait` resolves when they change. This class keeps a WebSocket to that mailbox, on
- * which the relay announces the *head*, the name of the newest segment. If the answer to a fresh
- * heartbeat confirms that the head is unchanged, `list` answers from memory, which proves as much
- * as a request would.
+ * which the relay announces the *head*, the name of the newest segment. The relay announces any new
+ * head before it answers a ping. So `list` sends a ping, and if the head is unchanged when the pong
+ * arrives, it returns the names from memory.
  *
  * Without such a socket, as at a relay of 0.9.0 or behind a proxy without WebSockets, `list` and
  * `wait` go by HTTP.
@@ -77,6 +77,7 @@ export class RosterSocket {
     // listing, an answer without names means an empty mailbox.
     const known = listingDigest([])
     const socket = this.#socket?.isOpen === true ? this.#socket : undefined
+    // The 0 is the size of the segment that travels, and a listing has none.
     const answer = await socket?.ask({ type: 'list', known }, 0)
     const names = (answer === undefined ? await remote.list(known, signal) : answer.names) ?? []
     this.#names = names

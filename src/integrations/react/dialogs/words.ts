@@ -58,6 +58,7 @@ const commonWords = (group: string) => ({
   copy: 'Copy',
   copied: 'Copied',
   anyway: (action: string) => `${action} anyway`,
+  /** What the user risks by going on anyway, for each reason why a call has stopped. */
   risks: {
     'unread edits':
       'The latest edits cannot be fetched, and may be lost if you go on. Reload the page, or try again later.',
@@ -117,6 +118,10 @@ const shareWords = (group: string) => ({
   linkWithdrawn: 'This link was withdrawn',
   aboutWithdrawnLink: `Ask your friends for the new link. A second new link would split the ${group} in two.`,
   nobodyHasLink: 'Nobody has a new link…',
+  /**
+   * The question depends on who asks: an owner (`'members follow'`), somebody else in a group that
+   * has an owner (`'splits off'`), or anybody in a group without one (`'cuts off'`).
+   */
   askReplace: {
     'members follow': {
       title: 'Replace the link?',

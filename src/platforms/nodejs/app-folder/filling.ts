@@ -20,11 +20,12 @@ const stagingPrefix = '.restoring-'
 
 /**
  * Lets `write` fill a hidden staging folder, and then moves its files into `folder`. A file that
- * `folder` has already is not overwritten, such as an upload on another disk.
+ * `folder` has already is not overwritten. For example, the uploads may be on another disk, and
+ * have survived.
  *
- * The manifest (`appNames.label`) moves first, and the backup of the store (`appNames.restored`)
- * last. If the restore is killed in between, the folder has a manifest and no store. An app takes
- * that for a lost volume, and refuses to start.
+ * The label (`appNames.label`), a small file that names the app's cluster, moves first, and the
+ * backup of the store (`appNames.restored`) last. If the restore is killed in between, the folder
+ * has a label and no store. An app takes that for a lost volume, and refuses to start.
  */
 export async function fillFolder(
   folder: string,

@@ -4,8 +4,8 @@
  *
  * - `replaces=HASH-HASH-CHECKSUM` names the earlier links that this one replaces.
  * - `first=CLUSTER-CHECKSUM` is the cluster of the group's first link. `encrypted` values are bound
- *   to that name, so a later link needs it to decrypt them. That name never chooses the storage to
- *   open, which would allow the attack below.
+ *   to that name, so a later link needs it to decrypt them. The field is never used to choose which
+ *   storage to open, because a forger can put any name there.
  * - `roster=OWNER-CHECKSUM` names the owner of a group with people (`groups/people`).
  *
  * The link does not name its cluster, whose name is derived from the secret instead. Otherwise Eve

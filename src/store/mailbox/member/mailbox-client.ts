@@ -66,7 +66,7 @@ export class MailboxClient {
   #shownNames: readonly string[] | undefined
   /**
    * This member's place in the writers' queue: not in it, waiting for the turn, holding the turn,
-   * or having appended in its turn.
+   * or having spent the turn on an append. For another turn it must then queue again.
    */
   #turn: 'none' | 'awaited' | 'held' | 'used' = 'none'
   #turnWait: { readonly ended: Promise<void>; readonly end: () => void } | undefined
@@ -115,6 +115,7 @@ export class MailboxClient {
     const { remote, signal } = this.#options
     const cached = this.#shownNames ?? this.#news.takeListing(known)
     this.#shownNames = undefined
+    // Getting the very array `known` back means that the listing is unchanged.
     if (cached !== undefined) return cached === known ? undefined : cached
     // A heartbeat on the socket may prove that the newest segment is still the known one.
     if (await this.#transport.socket?.confirms(headOf(known))) return undefined
@@ -178,8 +179,9 @@ export class MailboxClient {
   }
 
   /**
-   * Joins the writers' queue, with a signed `proof` that this member may write. Resolves when it
-   * has the turn, or once it is in no queue.
+   * Joins the writers' queue, with a signed `proof` that this member may write. Resolves when this
+   * member has the turn, or has left the queue. Without a socket there is no queue, and it resolves
+   * at once.
    */
   async turn(proof: Uint8Array): Promise<void> {
     const { socket } = this.#transport

@@ -29,7 +29,8 @@ interface Report {
   readonly hints: readonly string[]
 }
 
-// The first three bounds keep a report within the 1,024 bytes of a visitor's state.
+// `mintingIdsMax`, `askedKeyBytesMax` and `hintsMax` keep a report within the 1,024 bytes of a
+// visitor's state.
 const mintingIdsMax = 8
 const askedKeyBytesMax = 192
 const hintsMax = 24
@@ -47,7 +48,10 @@ export class InspectorRoom {
   #published = ''
   #cancelTimer = (): void => {}
 
-  /** `saved` is the JSON of an earlier inspector's `coordinators`, or the empty text. */
+  /**
+   * `saved` is the JSON of an earlier inspector's `coordinators`, or the empty text. With it, this
+   * inspector can name the coordinators of writes from earlier runs.
+   */
   constructor(peer: Peer, saved: string) {
     this.#peer = peer
     this.coordinators = cell(parseCoordinators(saved))

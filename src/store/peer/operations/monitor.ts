@@ -31,7 +31,7 @@ const alerting = {
   'storage.failed.ERR_QUOTA': 0,
   'internal.errors': 0
 }
-/** A disk that ends no write for so long hangs. */
+/** If writes are waiting and none finishes for this long, the disk counts as hanging. */
 const stallMs = 60_000
 /** The names in `peer.metrics()` that are gauges. All others are counters. */
 const GAUGES = /^(moves|background)\./
@@ -59,6 +59,7 @@ export class Monitor {
   constructor(peer: Peer) {
     this.#peer = peer
     this.requests = new RequestTimes(runOf(peer).clock)
+    // Reopening the storage begins a new run, whose messages and writes must be watched anew.
     const attach = (): void => {
       this.#waiting = undefined
       const inspector = runOf(peer).ringPeer.member?.inspector

@@ -59,7 +59,10 @@ export interface LeftBehind {
   readonly peers: readonly Forgetting[]
   /** The open storages on which no peer starts. */
   readonly storages: readonly Storage[]
-  /** How many storages have no peer, and may have unsent writes. Each counts as one unsent key. */
+  /**
+   * How many storages may have unsent writes, but have no peer that could count them. Each such
+   * storage counts as one unsent key, so the sign-out is refused unless it is forced.
+   */
   readonly inDoubt: number
 }
 
@@ -115,13 +118,15 @@ export async function forgetDevice(
   const leave = (peer: Forgetting): void => {
     const over = (): boolean => leaving.delete(peer)
     leaving.add(peer)
+    // The peer keeps the copies that it hands off, because the sign-out may still be refused.
     holdersOf(peer.run).beforeLeaving?.()
     void peer.leave().then(over, over)
   }
   for (const peer of left.peers) if (!isBlocked && isOnline(peer)) leave(peer)
-  // If all owners leave at once, any of them may end up with the copies. The copies must end up
-  // with `own`, the only peer that runs on if the sign-out fails. So `own` leaves only after the
-  // others, unless the ring has a member that stays and can take them.
+  // The peers of this device may be the only members of the ring. If they all left at once, they
+  // would hand their copies to each other, and any of them could end up with the copies. But only
+  // `own` runs on if the sign-out is refused, so the copies must end up there. So `own` leaves
+  // after the others, unless the ring has a member that stays and can take the copies.
   const mayLeave = (): boolean =>
     leaving.size === 0 ||
     ringOf(own.run).members.some(({ peerId }) => !forgottenIds.includes(peerId))
@@ -279,8 +284,8 @@ function erase(storage: Storage): Promise<void> {
  * for the whole replica.
  */
 async function deleteRows(storage: Storage): Promise<void> {
-  // This first empties LevelDB's log into its table files. Otherwise a value could reach a table
-  // file together with its delete, and its bytes would stay in that file.
+  // Compacting a single row makes LevelDB empty its log into its table files first. Otherwise a
+  // value could reach a table file together with its delete, and its bytes would stay in that file.
   await storage.reclaim?.(undefined, 1)
   const batch: StorageOperation[] = []
   const remove = (key: Uint8Array): number => batch.push({ type: 'delete', key })

@@ -87,8 +87,9 @@ export class Callers {
   readonly #hooks: CallerHooks
   readonly #invariants: Invariants
   /**
-   * The callers by the number of their entry. An entry that was replaced keeps its callers until
-   * its row is written.
+   * The callers by the number of their entry. After `transfer`, a caller is listed under both the
+   * earlier entry and its replacement, so that it still learns when the earlier row is written.
+   * `Caller.entry` says which entry carries its write.
    */
   readonly #byEntry = new InFlightMap<number, readonly Caller[]>()
   #cancelCheck: (() => void) | undefined
@@ -209,6 +210,7 @@ export class Callers {
     const nowMs = this.#dependencies.clock.monotonicMs()
     for (const [number, callers] of [...this.#byEntry]) {
       if (answered === 2 * writesPerStep) return
+      // A caller that has moved on to a replacement is checked under that entry, and not here.
       const pending = callers.filter(
         ({ entry, isAnswered }) => entry.number === number && !isAnswered
       )

@@ -1,9 +1,9 @@
 /**
  * A write barrier: a *dependent write* is sent only after all work before it. Offline, Ada adds the
  * photo of a receipt, saves a report, and presses "submit". That last write stays in the outbox
- * until the photo and the report are on the server. While it waits there, the page's sync state
- * shows it as unsent, and once it is sent, nothing is left for her device to do. Ordinary writes
- * never wait for a dependent one, so no cycle can form.
+ * until the photo and the report are on the server. So the server never sees "submit" without them,
+ * and her page shows "submit" as unsent until all three have arrived. Ordinary writes never wait
+ * for a dependent one, so no cycle can form.
  *
  * This class belongs to the *outbox*, the device's queue of unsent writes, where a write is an
  * *entry* and its `name` is its key as a string. The sender asks `holdsBack` before it sends a
@@ -49,11 +49,11 @@ interface EarlierScopes {
 
 export class DependentWrites {
   /**
-   * For each unsent dependent write that waits for no part, the scopes of the writes before it. The
-   * dependent write counts as unsent in those scopes too. Say that Ada's page shows only the sync
-   * state of the list of reports, and "submit" is a write to another list. If that state said "on
-   * the server" as soon as the report had arrived, she might close the page before "submit" is
-   * sent.
+   * For each unsent dependent write, the scopes of the writes before it. The dependent write counts
+   * as unsent in those scopes too. A write that has dependencies, such as files, is not listed. Say
+   * that Ada's page shows only the sync state of the list of reports, and "submit" is a write to
+   * another list. If that state said "on the server" as soon as the report had arrived, she might
+   * close the page before "submit" is sent.
    */
   readonly earlierScopes = new Map<OutboxEntry, EarlierScopes>()
   /** The tabs that have parts, such as files. */
@@ -106,10 +106,11 @@ export class DependentWrites {
 
   /**
    * Whether a later dependent write of a key may take the place of an earlier one, so that only one
-   * is sent. It may not if it has further dependencies: Ada's "like" must not wait for the video
-   * that her next write needs. Nor is a key's first waiting write replaced while the device is
-   * online. Each replacement would have to wait anew, so a key that is written all the time would
-   * never be sent.
+   * is sent. There are two cases in which it may not. One is a later write with further
+   * dependencies: Ada's "like" must not wait for the video that her next write needs. The other is
+   * a key's first waiting write, while the device is online. Its replacement would also have to
+   * wait for the work that was done in between. If the app kept writing the key, each write would
+   * be replaced before its wait had ended, and none would be sent.
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
