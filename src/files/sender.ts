@@ -114,15 +114,15 @@ export class Sender {
   async #sendAll(stopped: AbortSignal): Promise<void> {
     const { rows } = this.#dependencies
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
-    // The files are sent in order, so one that always fails would hold up the rest. After
-    // `attemptsInARow` failures, the `catch` below therefore goes on from the second file. After as
-    // many again it goes on from the third, and so on, wrapping round at the end.
+    // The files are sent in order, so one that always fails would hold up the rest, as when a proxy
+    // cuts off every upload of one large file. After `attemptsInARow` failures, the `catch` below
+    // therefore goes on from the second file. After as many again it goes on from the third, and so
+    // on, wrapping round at the end. Each attempt still begins with the oldest file, so that a
+    // device that was merely offline keeps its order.
     const failedRounds = Math.floor(this.#failures / attemptsInARow)
     try {
       await this.#sendEach(waiting, stopped)
     } catch (error) {
-      // A proxy may cut off every upload of one large file, which must not hold up the others. The
-      // oldest is tried first all the same, so that a device that was offline keeps its order.
       const others = waiting.slice(1)
       // `ERR_NOT_FOUND` means that a copy lacks its source. `#sendEach` throws that only after it
       // has tried all rows, so no file was held up.
@@ -191,14 +191,15 @@ export class Sender {
     const { rows, cache, reconciler, deletions } = this.#dependencies
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.recordDelete(row.path)
-    // From here on, `isStored` is false only for a delete, and means that the server has made no
-    // tombstone for the file. If the delete has a `sentAt`, it had a tombstone once, which a
-    // restore has lost. That the server makes no new one then means that the user lacks the grant.
+    // The next two cases are deletes for which the server has stored no tombstone (`isStored` is
+    // false). If the delete has a `sentAt`, the server did store a tombstone the first time, and a
+    // restore has lost it. The server declines now because the user no longer has the grant.
     if (!state.isStored && row.sentAt !== undefined) {
       const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
       return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
     }
-    // The remote never had the deleted file, so it has made no tombstone that a restore could lose.
+    // Otherwise the server never had the file. There is no tombstone that a restore could lose, so
+    // the row is removed.
     if (!state.isStored)
       return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))
     // The delete has freed space, so the files that the quota has refused are tried again.
@@ -207,7 +208,9 @@ export class Sender {
         if (refusal?.code === 'ERR_QUOTA')
           await rows.change(path, now => ({ ...now, refusal: undefined }))
     const mayHaveArrivedEarlier = state.wasStored === true || this.#failures > 0
-    // `isUndated` says that `sentAt` may be later than the file's real arrival.
+    // An earlier attempt may have stored the file, and only its answer was lost. `isUndated` then
+    // tells the reconciler that the file may be older than its `sentAt`, and so may be in a backup
+    // that lacks files with an earlier `sentAt`.
     const isUndated = mayHaveArrivedEarlier ? true : undefined
     // `findLost` looks for the files that a restore has lost. It goes back from the newest sent
     // file, and stops at the first that the server has. If this file already counted as sent, the

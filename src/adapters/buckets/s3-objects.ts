@@ -10,7 +10,8 @@ import { textOf, timeOf } from './s3-xml.ts'
 import type { Remedies } from './remedies.ts'
 
 /**
- * Pairs a pattern for S3's error codes with the advice for those errors. The first match counts.
+ * Pairs a pattern for S3's error codes with the advice for those errors. The first match counts. A
+ * backup and a relay name their settings differently, so each supplies those words as `Remedies`.
  */
 const adviceOf = ({
   option,
@@ -48,6 +49,7 @@ export function s3Objects(s3: S3Bucket, location: string, remedies: Remedies): B
       objects.push({
         name: s3.keyOf(object),
         storedAtMs: timeOf(object, 'LastModified'),
+        // A restore can use neither an archived object nor an empty one.
         isUnreadable: archives.has(textOf(object, 'StorageClass')) || textOf(object, 'Size') === '0'
       })
     return objects

@@ -3,8 +3,9 @@
  * number (`dynamo/core/stored-format.ts`).
  *
  * The file `FORMAT` is written first and read before anything else is touched, so a folder of a
- * newer format, or one that holds something else, is left exactly as it was found. A line is added
- * once the database exists. From then on a missing database counts as lost and is not recreated.
+ * newer format, or one that holds something else, is left exactly as it was found. Once the
+ * database exists, the line `has rows` is added to that file. From then on a missing database
+ * counts as lost and is not recreated.
  *
  * LevelDB's file lock keeps other processes out, but a second open within this process would break
  * it. That open fails and closes its descriptor of the lock file, and POSIX then releases the whole
@@ -73,8 +74,8 @@ export async function claimFolder(folder: string): Promise<FolderClaim> {
 }
 
 /**
- * Claims a folder for its repair. Its `FORMAT` may be missing or damaged, which `problems` tells,
- * but not newer.
+ * Claims a folder for its repair. A missing or damaged `FORMAT` is accepted, and is listed in
+ * `problems`. A folder of a newer format is still refused.
  */
 export async function claimForRepair(
   folder: string

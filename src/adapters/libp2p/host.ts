@@ -55,6 +55,8 @@ export async function startHost(options: HostOptions): Promise<Host> {
     pendingConnections,
     settings: platformSettings
   } = await options.transports.load(options)
+  // The node is created here and started below. In a page, `nextTask` lets the browser draw between
+  // those steps.
   const libp2p = await createLibp2p({
     ...settings(options),
     ...platformSettings,
@@ -64,9 +66,10 @@ export async function startHost(options: HostOptions): Promise<Host> {
     services: {
       ...platformSettings?.services,
       ...options.services,
-      // These three services only patch or check libp2p. The first cancels a timer at the stop. The
-      // second throws if yamux cannot be given a frame limit. The third sends the handshake of
-      // Noise together with the proposal to use it.
+      // These three services only patch or check libp2p. `addressUpdateStopper` cancels a timer
+      // when libp2p stops. `checkYamux` throws if the stream multiplexer, yamux, cannot be given a
+      // frame limit. `optimisticEncryption` sends the handshake of the encryption protocol, Noise,
+      // together with the proposal to use that protocol.
       addressUpdateStopper,
       checkYamux,
       optimisticEncryption,
@@ -104,8 +107,9 @@ interface Registrar {
  * and the signalling of WebRTC wait until the peer's hello, which carries its ticket, is accepted.
  * The store's own two protocols, the *lanes*, are exempt, because the hello travels on one of them.
  *
- * This patches the registrar, although libp2p has middleware for such checks. That middleware calls
- * a handler once more for each stream that came before.
+ * This patches the registrar, although libp2p has middleware for such checks. But with that
+ * middleware, a protocol's handler is called several times for one stream: once more for each
+ * earlier stream.
  */
 function requireAdmission(registrar: Registrar, { admission }: HostOptions): void {
   const handle = registrar.handle.bind(registrar)

@@ -1,11 +1,11 @@
 /**
  * Tells that a row is absent without asking the database engine, by a Bloom filter of all keys
- * (`key-filter.ts`). The storages on LevelDB and on IndexedDB both use it. A put of a new key would
- * otherwise make two lookups that find nothing.
+ * (`key-filter.ts`). The storages on LevelDB and on IndexedDB both use it. Without it, each put of
+ * a new key would pay for two lookups in the engine that find nothing.
  *
  * A storage opens without a filter. One is built by a scan in the background, once the lookups that
- * found nothing have cost about as much as the scan will. The same rule replaces a filter that has
- * filled up.
+ * found nothing have cost about as much as the scan will. A filter that has filled up lets more and
+ * more such lookups through, so the same rule then builds a new one.
  *
  * The filter must have every key, because a row that it lacks would be read as absent. So the scan
  * is checked against the *accounted bytes*, the storage's running total of all keys and values. If
@@ -68,6 +68,7 @@ export class AbsentRows {
     const wantedBytes = 2 ** Math.ceil(Math.log2(bytes / 16))
     const filterBytes = Math.min(Math.max(wantedBytes, filterBytesMin), keyFilterBytesMax)
     this.#scan = {
+      // `KeyFilter` takes its size in words of four bytes.
       filter: new KeyFilter(filterBytes / 4),
       changed: new Set(),
       reached: undefined,

@@ -114,8 +114,8 @@ export class GroupCommit {
   }
 
   /**
-   * Retries each batch of a failed commit alone. After several failures in a row, it rejects the
-   * rest.
+   * Retries each batch of a failed commit alone. If `commitRetryFailuresMax` batches in a row fail,
+   * the remaining ones are rejected with the last error, and get no try of their own.
    */
   async #commitOneByOne(group: readonly Waiting[]): Promise<void> {
     let failures = 0

@@ -39,8 +39,9 @@ export interface Checkpoint {
   readonly scrubbedAtMs: number
   /**
    * Remembers the scopes for which the app's function has returned rows that were left out, because
-   * those scopes were not targets at the time. Each scope is stored only as the bucket that its
-   * name hashes to. If such a scope becomes a target later, the sources are scanned again.
+   * those scopes were not targets at the time. If such a scope becomes a target later, the sources
+   * are scanned again. Only a short hash of each scope's name is stored. If two scopes have the
+   * same hash, that costs a needless scan at worst.
    */
   readonly omitted: readonly string[]
   /**
@@ -72,6 +73,7 @@ export class CheckpointStore {
    */
   #isForbidden = false
 
+  /** `into` names the view's output collection. Each view has a checkpoint of its own. */
   constructor(lifetime: Lifetime, into: string) {
     this.#lifetime = lifetime
     this.#chunks = lifetime.peer

@@ -55,7 +55,8 @@ export class Reconciler {
   /**
    * By row id, the last reconciliation, if it has succeeded: its sequence number `run`, and the
    * `epoch` of the followed lists at its start. The epoch is a counter that rises whenever rows may
-   * have become wrong without a change in a feed.
+   * have become wrong without a change in a feed, as when a list's `naming` changes. A success of
+   * an earlier epoch is not trusted.
    */
   readonly #lastSuccess = new RecentMap<string, { run: number; epoch: number }>(recentRowsMax)
   /** By row id, the digest of a source whose failure has been reported. */
@@ -154,10 +155,8 @@ export class Reconciler {
     if (from === undefined) gauges.sources.set(id, 0)
     const naming = from?.naming
     const rows = from ? this.wantedRows(from, source.id, value) : new Map<string, unknown>()
-    // A *hook* is an app's function that runs after a write, and may write again. To end loops,
-    // each write says how many hooks in a row have led to it. The row's write inherits that count
-    // from its `causes` (`#authorOf`): the source, and the row itself if somebody has written to
-    // it.
+    // The changes that may have caused this repair: one of the source, or somebody's write to the
+    // row itself. `#authorOf` needs them.
     const causes = suspect === undefined ? [source] : [source, { list: suspect.list.list, id }]
     let authorRead: Promise<Author | undefined> | undefined
     const author = (): Promise<Author | undefined> => (authorRead ??= this.#authorOf(causes))
@@ -178,7 +177,8 @@ export class Reconciler {
     })
     const remaining = [...scopes].sort()
     // After a row was created, the index entry is written even if it looks right. Another back end
-    // may be removing that scope at the same time, and only a concurrent write keeps it there.
+    // may have found no row a moment ago, and be removing that scope from the entry. A removal
+    // takes away only what it has read, so this new write of the scope survives it.
     if (outcomes.includes('created') || !isSameValue(remaining, indexed.scopes))
       await indexed.replace?.(remaining)
     // If the source's `naming` has changed meanwhile, as when a member has left the team, these
@@ -188,8 +188,10 @@ export class Reconciler {
   }
 
   /**
-   * The author for a row's write. It passes on how many hooks in a row have led to the change, so
-   * that a loop through a derived list is detected.
+   * Returns the author for a row's write. A *hook* is an app's function that runs after a write,
+   * and may write again. To end loops, each write's author says how many hooks in a row have led to
+   * it. A row's write inherits the highest such count among its `causes`, so that a loop through a
+   * derived list is detected too.
    */
   async #authorOf(causes: readonly { list: string; id: string }[]): Promise<Author | undefined> {
     const { view, reads } = this.#dependencies

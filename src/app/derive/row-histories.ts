@@ -57,13 +57,17 @@ export async function rowsWithHistory(
   return rows
 }
 
-/** The lists of the collection `into` that may have had a row for a source in `team`. */
+/**
+ * Yields the lists of the collection `into` that may have had a row for a source. `team` is the
+ * source's team, or `ownList` if the source is outside teams.
+ */
 async function* targetsOf(backEnd: BackEnd, into: string, team: string): AsyncGenerator<string> {
   const { model, signal } = backEnd
   const { audience, history } = model.collections.get(into) ?? {}
   if (audience !== 'private') yield audience === 'team' ? listOf(into, team) : into
-  // A private collection has a list for each user. The view's index knows only the users who have
-  // the row now, so all users who have a history are listed instead.
+  // A private collection has a list for each user. The view's reverse index (`reverse-index.ts`)
+  // tells which users have the row now, but a user who had it earlier still has it in her history.
+  // So this lists all users who have a history in this collection.
   else if (history !== undefined)
     for await (const [user] of storedScopes(backEnd, historyOfName(into), oneUserScope, signal))
       yield `${into}:${user}`

@@ -21,6 +21,10 @@ export interface CheckedCollection {
   readonly bytesMax: number
   /** The fields that earlier versions of the type had, and that it no longer has. */
   readonly dropped: ReadonlySet<string>
+  /**
+   * How long the history is kept, and the roles that may read it. Without `roles`, all who may read
+   * the collection may read its history.
+   */
   readonly history:
     | { readonly keepMs: number; readonly roles: readonly string[] | undefined }
     | undefined
@@ -43,7 +47,10 @@ export interface EarlierField {
    */
   readonly noAdd?: readonly string[]
   readonly noEdit?: readonly string[]
-  /** The stored form of the field's default, which a new entry has if nobody sets the field. */
+  /**
+   * The field's default, which a new entry has if nobody sets the field. It is given as the leaves
+   * of its stored tree (`blankLeavesOf`), the form in which a server examines a write.
+   */
   readonly blank?: readonly string[]
 }
 
@@ -103,6 +110,9 @@ export interface CheckedModel {
    * writer to whom no role's limits apply, such as the command line.
    */
   plainOptions(): ReadonlyMap<string, CollectionOptions<unknown>>
-  /** Whether the limits of a role allow this. The role's grants are checked elsewhere. */
+  /**
+   * Whether the limits of a role allow this. Whether the role may read or write the collection at
+   * all is checked by `allows` in `rules.ts`.
+   */
   allows(collection: string, user: string, role: string | undefined, question: Question): boolean
 }

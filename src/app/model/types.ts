@@ -35,15 +35,17 @@ export interface CollectionDeclaration<Value = unknown> {
   readonly version?: number
   /**
    * The stored names of fields, at any depth, that you removed from the data type before a server
-   * of 0.11.0 first ran the model. Old tabs still write those fields, and a moved entry takes them
-   * along, so the server must accept them. Fields that you remove later need not be listed, because
-   * the server remembers them. It accepts no other field that the data type lacks.
+   * of 0.11.0 first ran the model. The server must accept those fields, because old tabs still
+   * write them, and an old entry still has them when it is moved. Fields that you remove later need
+   * not be listed, because the server remembers them. It accepts no other field that the data type
+   * lacks.
    * @default none
    */
   readonly dropped?: readonly string[]
   /**
-   * As for `peer.collection`. It must give the same result each time, so use no random id
-   * and no clock. Otherwise a role with a list of fields cannot edit an old entry.
+   * As for `peer.collection`. It must give the same result each time, so use no random id and no
+   * clock. The server runs it too, and compares. If the results differ, an edit of an old entry
+   * seems to change further fields, and is refused for a role that may edit only some.
    */
   readonly upgrade?: (value: NoInfer<Value>, version: number) => NoInfer<Value>
   /**
@@ -54,7 +56,7 @@ export interface CollectionDeclaration<Value = unknown> {
   /** Goes with `codec`. */
   readonly merge?: CodecCollectionOptions<NoInfer<Value>>['merge']
   /**
-   * The stored bytes of an entry. A field takes about 50 more than its text.
+   * The most bytes that a stored entry may take. A field takes about 50 bytes more than its text.
    * @default 262,144, and 1 MiB for a write of shared text
    */
   readonly bytesMax?: number
@@ -114,10 +116,11 @@ export interface RoleLimits<Value> {
    * with that reason. It must answer at once, from its argument alone. If it throws, the write is
    * refused, and the server's `onError` gets the error.
    *
-   * Offline edits that are each allowed all arrive. If Ben starts a job and then finishes it, his
-   * device sends one write from `'open'` to `'done'` where this function allows that. Otherwise it
-   * sends both steps, and up to 256 for one entry. The edits of one entry in one batch are always
-   * one write.
+   * If each of several offline edits is allowed, they all arrive. Say that Ben starts a job
+   * offline, and then finishes it. If this function allows going straight from `'open'` to
+   * `'done'`, his device sends that as one write. Otherwise it sends the two steps as two writes.
+   * It keeps up to 256 such steps for one entry. Edits of one entry that the app makes in one batch
+   * are always one write.
    */
   readonly if?: (change: Change<Value>) => boolean | string
 }
@@ -228,8 +231,10 @@ export type CollectionsOf<Values, Kinds> = {
 
 /** The collections of one team, such as `team.jobs`. The rules of `defineTeams` give none. */
 export type TeamCollections<Rules> = {
-  // In a function that is generic in `Rules extends TeamRules`, the compiler resolves an index by
-  // that constraint. It would leave a conditional type open, and no `Team<Rules>` would fit it.
+  // This is an object type that is indexed at once, in place of a plain conditional type. In a
+  // function that is generic in `Rules extends TeamRules`, the compiler would leave a conditional
+  // type unresolved, and no `Team<Rules>` would fit it. It does resolve an index, by using the
+  // constraint `TeamRules`.
   model: [Rules] extends [Model<infer All, infer _Role, infer Private, infer Public>]
     ? Omit<All, Private | Public>
     : unknown

@@ -52,6 +52,7 @@ export class Login {
     // data. But if the server has rendered this page for somebody else, the app waits the full
     // time: Ben's page should not open Ada's data just because the answer is slow.
     const renderedUser = renderedUsers.get(this.#cluster ?? memory.known().cluster ?? '')
+    // True if a user is remembered, and the page was rendered for her or for nobody in particular.
     const isRemembered = before.login === 'active' && before.user === (renderedUser ?? before.user)
 
     let account: Account | undefined
@@ -65,7 +66,8 @@ export class Login {
 
     const remembered = memory.read()
     // Another tab has completed Ada's sign-out while this request ran, and yet the answer names
-    // Ada. Either the answer is just old, or it has renewed her session cookie.
+    // Ada. The answer may have renewed her session cookie, and that login must then be ended too.
+    // Otherwise the answer is just old, and the server is asked again.
     if (remembered.login === 'signed out' && isSigningOut(before, account))
       return (await this.#endRevivedLogin(before)) ? undefined : this.account()
     // The user has signed out here, and the server has yet to end her login.
@@ -90,7 +92,7 @@ export class Login {
 
   /**
    * Fetches the access token (*ticket*) for a peer of that account. Each answer of the server
-   * updates the cached login.
+   * updates the remembered state.
    */
   async ticket(account: Account, peerId: string, signal: AbortSignal): Promise<string> {
     const ticket = await this.server
@@ -102,9 +104,10 @@ export class Login {
         throw error
       })
     if (ticket === undefined) {
-      // The server says that this user is not logged in. The app's token may just have been
-      // replaced, or somebody else may be logged in, so the server is asked once more. If that
-      // fails too, the login counts as ended.
+      // The server says that this user is not logged in. That need not be final: the request may
+      // have carried a token that the app has just replaced. Or somebody else may be logged in
+      // instead. So the server is asked who is logged in. If that request fails, the login counts
+      // as ended.
       await this.#checkLogin(account.user).catch(() => this.#recordEnd(account.user, undefined))
       throw new StoreError('ERR_NOT_ADMITTED', 'the login has ended')
     }
@@ -152,10 +155,10 @@ export class Login {
   }
 
   /**
-   * Calls the app's `logOut`. Only the server can end a login, and some login libraries resolve
-   * even if they have not reached it. So the sign-out counts as complete only if a request of this
-   * class has reached the server. That request is made before `logOut`, because other libraries
-   * navigate away from the page, which would end it.
+   * Calls the app's `logOut`. Only the server can end a login, but some login libraries resolve
+   * even if they have not reached it. So this method makes a request of its own, and the sign-out
+   * counts as complete only if that request has reached the server. The request comes first,
+   * because some libraries navigate away from the page in `logOut`, which would abort the request.
    */
   async logOut(): Promise<void> {
     const before = this.memory.read()
@@ -183,6 +186,11 @@ export class Login {
     if (account?.user !== user) this.#recordEnd(user, account)
   }
 
+  /**
+   * Calls the app's `logOut`. With `isServerReached`, which says that the server has just answered
+   * a request, the sign-out is then recorded as complete. Otherwise the state stays
+   * `'signing out'`, and `logOut` is called again later.
+   */
   async #endLogin(isServerReached: boolean): Promise<void> {
     try {
       await this.#logOut?.()

@@ -85,8 +85,8 @@ export function canInTeam(
   collection: string,
   question: Question
 ): boolean {
-  // A team is beyond the limit if the user has more teams than her ticket can hold. She then has no
-  // access to it.
+  // A user's access token (*ticket*) has room for the grants of only so many teams. A team that
+  // does not fit is *beyond the limit*, and she has no access to it.
   const access = isBeyondLimit
     ? undefined
     : accessesOfRole(dependencies.rules, role).get(collection)
@@ -101,5 +101,6 @@ export function canOutsideTeams(
 ): boolean {
   const access =
     dependencies.rules.private.get(collection) ?? dependencies.rules.public.get(collection)
+  // The second argument is `[access, role]`, and a user has no role outside a team.
   return allows(dependencies, [access], collection, question)
 }

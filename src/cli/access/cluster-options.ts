@@ -52,7 +52,8 @@ export function isJoining(invocation: Invocation, terminal: Terminal): boolean {
 }
 
 export function hasInvite(invocation: Invocation, { environment }: Terminal): boolean {
-  // A template for a container leaves a variable empty where it is not used.
+  // An empty variable counts as not set, because a container's template may define it without a
+  // value.
   return invocation.has('invite-file') || (environment[inviteVariable] ?? '').trim() !== ''
 }
 

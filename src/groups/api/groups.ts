@@ -59,7 +59,10 @@ export interface GroupsState {
   readonly error: Error | undefined
 }
 
-/** Options of `openGroups`. The options that `createPeer` has too apply to each group's peer. */
+/**
+ * Options of `openGroups`. Those that are also options of `createPeer` are passed to each group's
+ * peer.
+ */
 export interface GroupsOptions {
   /**
    * Keeps this app's groups apart from those of other apps at the same origin. Under another name,
@@ -148,10 +151,10 @@ export interface Groups {
    */
   create(options?: CreateGroupOptions): Promise<Group>
   /**
-   * Remembers the group of any kind of link. A link to a known group gives that group, also if this
-   * device has moved on from it. Gives `undefined` if the text has no invite, or if
-   * `confirmReplacement` declines. It works offline. Only a link of `groups.people.invite` needs a
-   * relay, and the option `people`.
+   * Remembers the group of any kind of link. A link to a known group gives that group, even if it
+   * is an earlier link that has since been replaced. Gives `undefined` if the text has no invite,
+   * or if `confirmReplacement` declines. It works offline. Only a link of `groups.people.invite`
+   * needs a relay, and the option `people`.
    *
    * @throws StoreError `ERR_INVITE` if the link is cut short or damaged. For an invitation that is
    * over, `details.invitation` is `'used'`, `'withdrawn'` or `'expired'`. `ERR_MAILBOX` if no relay
@@ -177,8 +180,9 @@ export interface Groups {
    * it stops when the group gets a new link too.
    *
    * To notice a new link without React, subscribe to `peer.stopped()`. Open the group again if
-   * `list` still has it, with another `invite.cluster` than `peer.cluster`. A viewer's old copy is
-   * deleted at each new link, so her error has `details.isForgotten` although the group stays.
+   * `list` still has it, with another `invite.cluster` than `peer.cluster`. Do so even if the error
+   * from `peer.stopped()` has `details.isForgotten`. A viewer gets that at each new link, because
+   * her old copy is deleted, although she still has the group.
    *
    * @throws StoreError `ERR_NOT_FOUND` if this device has no such group, and what `createPeer` throws
    * @example const opened = await groups.open(group.id)
@@ -191,9 +195,9 @@ export interface Groups {
    */
   rename(id: string, name: string): Promise<void>
   /**
-   * For a home screen: asks the mailbox of each group that is not open, with one request. Only a
-   * group with news or unsent edits runs its peer, until it has synced. Resolves with the
-   * groups that it could not sync, as when the device is offline.
+   * For a home screen: checks each group that is not open for news, with one request to its
+   * mailbox. Only a group with news or unsent edits runs its peer, until it has synced. Resolves
+   * with the groups that it could not sync, as when the device is offline.
    *
    * @example const unsynced = await groups.sync()
    */

@@ -131,6 +131,8 @@ export class DevicePerson {
         gate
           .pass()
           .then(
+            // A newcomer's card goes straight to the mailbox, so that even a short visit counts as
+            // joining.
             () => sendEarlyCard(this.#host, group, peer.peerId),
             // The roster could not be checked. The peer reports that error, and writes its own card
             // later.
@@ -141,7 +143,10 @@ export class DevicePerson {
     }
   }
 
-  /** Writes this device's cards into the directory, if they have changed. It never rejects. */
+  /**
+   * Writes this device's cards into the group's list of people, the *directory*, if they have
+   * changed. It never rejects.
+   */
   announce(id: string, peer: Peer): Promise<void> {
     return this.#announcements
       .run(id, () => this.#announce(id, peer))
@@ -173,11 +178,13 @@ export class DevicePerson {
     if (isOwner(group) && invitationEntriesIn(rosterOf(group)).some(isOpen))
       await this.#admitGuests(group)
     if (awaitedKey(group) !== undefined) await this.#pursueLockout(id)
-    // Admitting a guest or granting a lockout may have changed the link. Such a change has run the
-    // peer already.
+    // Admitting a guest or granting a lockout may have changed the link. That change has itself run
+    // the peer and done its work, so the peer need not run again.
     if ((await groupWithId(this.#host, id)).invite.cluster !== group.invite.cluster) return false
     if (storagesToMerge(group).length > 0 || linksToErase(group).length > 0) return true
     if (isReadOnly(group.invite)) return false
+    // The owner who made the current roster has stepped down, and still knows the owners' key. This
+    // owner must replace that key.
     if (isOwner(group) && hasMakerSteppedDown(rosterOf(group))) return true
     const { name } = await this.#host.person.read()
     return !hasSameJsonText(membershipOf(group).link.announced?.name, name)
@@ -207,6 +214,8 @@ export class DevicePerson {
   async beforeForget(id: string): Promise<void> {
     const host = this.#host
     const known = await groupWithId(host, id)
+    // A group can have been handed only to somebody who has an id in it, has not merely opened a
+    // read-only link, and was not removed.
     const mayBeOwner =
       ownIdIn(known) !== undefined &&
       !isUnlistedViewer(known) &&
@@ -413,6 +422,7 @@ export class DevicePerson {
 
   #admitGuests(group: KnownGroup): Promise<void> {
     const change = (decide: Decide): Promise<void> => this.#change(group.id, {}, decide)
+    // `'open'` skips the invitations that have ended.
     return admitGuests({ host: this.#host, group, change }, 'open')
   }
 
@@ -467,6 +477,8 @@ export class DevicePerson {
         if (!stopped.signal.aborted) host.warn("an owner's work in a group is not done yet", error)
       })
     if (isChanging) return
+    // A member who was away for long finds the group through its earlier rosters, and a relay
+    // deletes what nobody reads. So this reads those that were not read for a week (`'due'`).
     visitForwards(host, group, 'due').catch(warning('an earlier roster cannot be kept alive'))
     if (linksToErase(group).length > 0)
       eraseOldMailboxes(host, group.id, peer).catch(warning('an old mailbox is not erased yet'))

@@ -92,7 +92,10 @@ export class SyncRun {
     for (const resolve of this.#catchUpWaiters.splice(0)) resolve()
   }
 
-  /** Follows these scopes. The list of any other scope stays dirty until its rows are deleted. */
+  /**
+   * Follows these scopes, and stops following all others. A list that is no longer followed goes
+   * into `#dirtyLists`, so that the next flushes delete its rows from TanStack DB.
+   */
   #followOnly(scopes: readonly Scope[]): void {
     const wanted = new Set(scopes)
     const wasBlocked = this.#isFlushBlocked
@@ -189,9 +192,9 @@ export class SyncRun {
 /**
  * The errors that do not put the collection into TanStack DB's error state. In that state it takes
  * no write, and `useLiveSuspenseQuery` throws the error into a render. That would be too harsh if a
- * list is unknown only because the device is offline, or because the peer has stopped. The last
- * three codes are such stops: by a call, for a tab with a newer version, and for a tab with other
- * options.
+ * list is unknown only because the device is offline (`ERR_NOT_KNOWN_YET`), or because the peer has
+ * stopped. It may have been stopped by a call (`ERR_CLOSED`), or have made way for a tab with a
+ * newer version (`ERR_STORE_VERSION`) or with other options (`ERR_STORE_CLUSTER`).
  */
 const noFailures: readonly StoreError['code'][] = [
   'ERR_NOT_KNOWN_YET',

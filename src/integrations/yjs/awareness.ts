@@ -2,8 +2,9 @@
  * Shares an `Awareness` of y-protocols through a presence room. Editors keep each user's name and
  * cursor in it.
  *
- * Each peer in the room (a *visitor*) publishes `[client id, state]`. The room knows who is there
- * and has each one's latest state, so the clocks and timeouts of Yjs's own protocol are not needed.
+ * Each peer in the room (a *visitor*) publishes `[client id, state]`, where the client id is the
+ * number by which Yjs knows its document. The room knows who is there and has each one's latest
+ * state, so the clocks and timeouts of Yjs's own protocol are not needed.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -46,6 +47,7 @@ export function shareAwareness(
       // one does too.
       room.set(
         localState && {
+          // The room demands a name. Editors read the user's name from the state instead.
           name: '',
           state: [awareness.clientID, JSON.parse(JSON.stringify(localState))]
         }
@@ -63,6 +65,7 @@ export function shareAwareness(
     const { added, updated, removed } = changedClients(before, shown)
     if (added.length + updated.length + removed.length === 0) return
     for (const [client, state] of shown) {
+      // Another user can send anything, and editors trust it, so `checkedState` sanitises it.
       if (before.get(client) !== state || !awareness.states.has(client))
         awareness.states.set(client, checkedState(state, doc))
       // An awareness drops a state that was last updated 30 seconds ago. Here the room decides who

@@ -4,7 +4,9 @@
  *
  * A catalog lasts as long as this process holds its *claim*, which fences off other relay processes
  * (`claim.ts`). Nobody else changes the bucket meanwhile, so the names of all segments are kept in
- * memory, and a visit that finds nothing new costs no call to the bucket.
+ * memory, and a visit that finds nothing new costs no call to the bucket. `claim.confirm()` rejects
+ * if another process has taken the bucket over. It is called before an append is acknowledged, and
+ * before a mailbox is emptied.
  *
  * Each segment is one object, whose *label* has the segment's name, an ascending *stamp*, and the
  * *payer*, the address whose quota the mailbox counts for. A mailbox's newest object is its *head*,
@@ -144,7 +146,10 @@ export class Catalog {
     await this.#idleDays.save()
   }
 
-  /** Waits for the changes that are under way, and saves which mailboxes were read. */
+  /**
+   * Waits for the changes that are under way, and saves for how many days each mailbox has been
+   * idle, by which mailboxes expire.
+   */
   async flush(): Promise<void> {
     await this.#changes.settled()
     if (this.claim.state === 'held') await this.#idleDays.save()
@@ -216,9 +221,9 @@ export class Catalog {
     const head = await this.#recoveries.run(() => this.#intactObject(id, labels.at(-1) ?? ''))
     const committed = head === undefined ? [] : committedLabels(labels, head)
     if (committed.length === 0) return this.#empty(id, 'damaged')
-    // A process whose claim did not fit into a full bucket may only read, so it just hides the
-    // garbage. Any other process deletes the garbage, after it has confirmed that the bucket is
-    // still its own.
+    // A claim is itself an object in the bucket. If the bucket was too full to store it, this
+    // process may only read, so it just hides the garbage. Any other process deletes the garbage,
+    // after it has confirmed that the bucket is still its own.
     if (this.claim.isReadOnly) {
       this.#unrecovered.delete(id)
       return this.#setLabels(id, committed)

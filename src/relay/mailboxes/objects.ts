@@ -30,7 +30,10 @@ import type { Bucket } from '../../store/support/bucket.ts'
 import { payerDigits } from '../limits/payers.ts'
 
 const shards = '0123456789abcdef'
-/** Captures the mailbox's id and the label. A payer has six digits, or twelve in layout 1. */
+/**
+ * Captures the mailbox's id and the label. A payer has six digits. Objects from an earlier layout
+ * of the bucket have twelve, of which the first six count.
+ */
 const pathPattern = /^mailboxes\/.\/([\da-f]{64})\.([\da-f]{20}\.(?:[\da-f]{6}){1,2}\.[^.]+)$/
 
 export const labelOf = (stamp: string, payer: string, name: string): string =>
@@ -89,6 +92,8 @@ export function committedLabels(labels: readonly string[], headObject: Uint8Arra
     const label = byNumber.get(number)
     if (label !== undefined) kept.push(label)
   }
+  // The head's signed header has a digest of the names of the segments that stay. It matches only
+  // if exactly those segments were found.
   const isWhole = listingDigest(kept.map(nameIn)) === readEnvelope(segment)?.header.keptDigest
   return isWhole ? [...kept, head] : []
 }

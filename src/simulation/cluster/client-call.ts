@@ -237,8 +237,9 @@ export interface AskedWrite {
 
 /**
  * Returns the request id under which a write is stored, which derives from the caller's id and the
- * value. A client that retries passes the id of an earlier answer. That is a stored id already,
- * also for a delete, and is returned as it is.
+ * value. A client that retries passes the id from an earlier answer, which is a stored id already,
+ * and must not change. `storedRequest` cannot recognise the stored id of a delete, so that test is
+ * made here.
  */
 export function requestFor(id: RequestId, value: Uint8Array | undefined): RequestId {
   return requestOf(id, value) === id ? id : storedRequest(id, value)
@@ -279,10 +280,11 @@ export async function writeKey(
       outcome.status === 'ok',
       `a write that ended as ${outcome.status} was told to its caller as a success`
     )
-    // The W in `outcome` may not be the caller's. While her retry still reads the key back, the
-    // outbox may send the same write once more with a W of its own, and `outcome` is then of that
-    // later attempt. So a put's W is taken from its result. A delete's result has none, so the
-    // outcome's W is capped at what she has asked for.
+    // `outcome` is that of the latest attempt with this request id, which may not be the caller's.
+    // Say that Ada retries a write. Before her call resolves, her outbox sends the same write once
+    // more, with a W of its own. `outcome` then has the outbox's W. So a put's W is taken from the
+    // result of her call. A delete's result has no W, so the outcome's is used, but at most the W
+    // that she has asked for.
     const w = 'w' in result ? result.w : Math.min(outcome.w, quorum)
     return { ...outcome, w, context: readContext(openContext(seal, bytes, result.context)) }
   }

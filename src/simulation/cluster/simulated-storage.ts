@@ -1,8 +1,8 @@
 /**
  * A simulated peer's disk, under virtual time. It implements the storage port, and can have each
  * fault that the port's contract allows: it is slow, fails once or for ever, or is full. Writes
- * become durable in order. A crash keeps the earlier ones of the writes that were not acknowledged,
- * up to some point, and loses the rest. Operations that are pending at a crash never complete.
+ * become durable in order. Of the writes that are not acknowledged yet, a crash keeps the first
+ * few, and loses the rest. Operations that are pending at a crash never complete.
  *
  * Three further faults destroy acknowledged data: unreadable rows ({@link SimulatedStorage.flip},
  * or a torn write), total loss ({@link SimulatedStorage.wipe}), and rollback ({@link
@@ -79,7 +79,7 @@ export class SimulatedStorage implements Storage {
   bytesPerMs: number = Number.POSITIVE_INFINITY
   /** How long a write can be read before it is answered, as after a large commit in a browser. */
   answerDelayMs = 0
-  /** Writes and reads that fail from now on; `Infinity` for all. */
+  /** How many of the next reads and writes fail. With `Infinity`, all of them do. */
   failuresLeft = 0
   /** While true, writes that grow the storage are refused. */
   isFull = false
@@ -180,8 +180,9 @@ export class SimulatedStorage implements Storage {
 
   /**
    * Simulates a power loss. It keeps none, all, or a random prefix of the pending writes. `torn`
-   * keeps a prefix and makes some rows of the next write unreadable; that write's other rows are
-   * all new or all old. Pending operations never complete.
+   * keeps a prefix too, and tears the write after it: some rows of that write become unreadable,
+   * and its other rows are either all written or all left as they were. Pending operations never
+   * complete.
    */
   crash(unsynced: Unsynced = 'some'): void {
     const some = this.#random.below(this.#pending.length + (unsynced === 'torn' ? 0 : 1))

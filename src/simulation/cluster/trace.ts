@@ -128,8 +128,10 @@ function describeValue(value: { readonly length: number } | undefined): string {
 }
 
 /**
- * Shows a record as `{dot=value ...} knowing ...`: first its siblings, and then its context. A dot
- * with `+` is one that the context has beside its version vector.
+ * Shows a record as `{dot=value ...} knowing ...`: first its siblings, and then its context. The
+ * context is shown as the entries of its version vector, followed by its loose dots, each with a
+ * `+`. A dot is *loose* if the context lacks an earlier write of the same actor, so that the vector
+ * cannot express it.
  */
 export function describeRecord(record: StoredRecord): string {
   const siblings = record.siblings.map(

@@ -46,6 +46,8 @@ export const burst: FaultAction = ({ cluster, random }) => {
   }
   const callers = servers.map(({ peer }) => peer)
   const puts = new OpenLoad(cluster, `burst ${random.uint32()}`, callers, valueBytes)
+  // The capacity is estimated for three copies of each value: that of one disk for every three
+  // servers.
   puts.offer(load * diskPerSecond * Math.max(servers.length / 3, 1), forMs)
   return `${load} times the capacity for ${forMs} ms`
 }
@@ -77,7 +79,7 @@ export const diskFull: FaultAction = scene => {
   return `${full.map(({ peer }) => peer).join()} ${duration}`
 }
 
-/** Wipes a disk. Everything is gone but the peer's identity. */
+/** Wipes a disk. The peer later starts again under the same peer id, with no rows. */
 export const diskLoss: FaultAction = scene =>
   onVictim(scene, peer => {
     peer.crash()
@@ -100,6 +102,7 @@ export const diskGone: FaultAction = scene =>
 /** The disk goes back to what it was a while ago, as when a backup is restored. */
 export const diskRollback: FaultAction = scene =>
   onVictim(scene, peer => {
+    // A folder can be rolled back, but a browser's database cannot.
     if (!peer.mayRollBack) return undefined
     const before = peer.storage.snapshot()
     const isStopped = scene.random.below(2) === 0

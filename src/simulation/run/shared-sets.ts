@@ -64,7 +64,7 @@ export interface SharedSetProfile {
 export class SharedSet {
   /** How often a watch dropped an element that was never acknowledged, and that no owner had. */
   unacknowledged = 0
-  /** How often it dropped an item that an owner lacked, and that a wrong clock had dated. */
+  /** How often it dropped an item that an owner lacked, and that a wrong clock made look old. */
   misdated = 0
   /** How often it dropped an element that only evicted members had. */
   evicted = 0
@@ -139,6 +139,8 @@ export class SharedSet {
   #checkDisappearances(): void {
     for (const { peer, missing, atNoOwner, atMs } of this.#disappearances) {
       const unexplained = missing.filter(element => this.#rejectedAt.get(element) !== peer)
+      // An element is excused as `unacknowledged` only if no owner had it, and its call never
+      // succeeded. Any other element counts as lost.
       const lost = unexplained.filter(
         element => this.#acknowledged.has(element) || !atNoOwner.includes(element)
       )
@@ -215,8 +217,8 @@ export class SharedSet {
   }
 
   /**
-   * Notes that `peer` has rejected the call, which allows its watch to take the element back. A
-   * call that fails because the peer stops does not count, since the peer does not roll it back.
+   * Notes that `peer` has rejected the call, which allows its watch to drop the element. A call
+   * that fails because the peer stops does not count, since the peer does not roll it back.
    */
   #recordRejection(peer: PeerId, shown: string, { code }: StoreError): void {
     if (code !== 'ERR_CLOSED') this.#rejectedAt.set(shown, peer)
@@ -331,8 +333,8 @@ export class SharedSet {
   }
 
   /**
-   * True if an element is too recent for a watch at this peer to take it back. A watch goes by its
-   * peer's wall clock, which may jump.
+   * True if an element is too recent for a watch at this peer to drop it as deleted
+   * (`takenBackAfterMs`). A watch goes by its peer's wall clock, which may jump.
    */
   #isYoungAt(peer: PeerId, shown: string): boolean {
     const nowMs = this.#cluster.peer(peer).clock.wallMs()

@@ -48,9 +48,9 @@ export interface BackupProgress {
 
 export interface ForgetOptions {
   /**
-   * Milliseconds to wait for the delivery of unsent work. Without this option, a batch that is
-   * making progress also prolongs the wait. Batches that begin after `forget` was called prolong it
-   * by about a minute at most.
+   * Milliseconds to wait for the delivery of unsent work. Without this option, the wait lasts while
+   * the delivery makes progress. Batches of writes that begin after `forget` was called can prolong
+   * it by about a minute at most.
    * @default until nothing has been delivered for the peer's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined
@@ -77,8 +77,8 @@ export interface DeviceCalls {
    * Streams a backup of what this peer holds: replicas, deletes, unsent writes and cached copies.
    * It has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key
    * is saved as it is when it is read. A device leaves out the copies that have expired by its
-   * clock, and warns of that. An import does not bring back the older values that those copies had
-   * replaced. The other copies keep their expiry. Emits `backup:progress`.
+   * clock, and warns of that. If such an expired value had replaced an older one, an import does
+   * not bring the older value back. The other copies keep their expiry. Emits `backup:progress`.
    *
    * A client cannot import, so give its file to `dynamesh restore`, which also runs its unsent
    * actions. The backup has no files, so an unsent photo, and the actions that wait for it, arrive
@@ -91,10 +91,10 @@ export interface DeviceCalls {
   export(): AsyncIterable<Uint8Array<ArrayBuffer>>
   /**
    * Merges a backup into the cluster. Later writes stay, and a second import changes nothing. A
-   * backup that is older than 21 hours, by default, needs the option `stale`. Later deletes stay
-   * too, except with `stale: 'restore'`, which undoes those that are older than about a day.
-   * Each block is checked before it is used. Resolves when all copies are on this peer's
-   * disk or with their owners. Emits `backup:progress`.
+   * backup needs the option `stale` if it is older than 7/8 of `tombstoneGraceMs`, which is 21
+   * hours by default. Later deletes stay too, except with `stale: 'restore'`, which undoes those
+   * that are older than about a day. Each block is checked before it is used. Resolves when all
+   * copies are on this peer's disk or with their owners. Emits `backup:progress`.
    *
    * @throws StoreError `ERR_BACKUP_CORRUPT` (the blocks before the damage are merged),
    * `ERR_BACKUP_STALE`, `ERR_STORE_CLUSTER` for a backup of another cluster, `ERR_FORBIDDEN` with a
@@ -114,12 +114,14 @@ export interface DeviceCalls {
    * A tab with unsent work that has not answered for two seconds makes the call fail too, with
    * `details.silentTabs` as 1.
    *
-   * Unlike `groups.forget`, it refuses whenever a member of a group is alone, because her copy may
-   * be the last. A mailbox does not count, since a relay may lose or expire it.
+   * In a group, the call fails while no other member is online, because this device's copy may be
+   * the last. A copy in a mailbox does not count, since a relay may lose or expire it.
+   * `groups.forget` has no such rule.
    *
    * @throws StoreError `ERR_UNSENT_WRITES`: nothing is deleted, and the peer keeps running.
-   * `details.total` counts the work, and so does `details.keys`. `details.refused` counts what of it
-   * was refused. `details.writes`, `actions`, `files` and `documents` count each kind that has any
+   * `details.total` and `details.keys` both count all unsent work, and `details.refused` counts the
+   * part that was refused. `details.writes`, `actions`, `files` and `documents` count it by kind,
+   * and are missing for a kind that has none
    *
    * @example await peer.forget({ force: true })
    */

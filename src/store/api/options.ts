@@ -23,8 +23,8 @@ export interface PeerOptions {
   readonly authority?: string | readonly string[] | undefined
   /**
    * With `authority`: this peer's ticket, or a function of `{ peerId, signal }` that fetches one.
-   * It is called at the start, when half of the ticket's time is left, and again after a failure. A
-   * client's ticket overrides `weight`, `durable`, `listen` and `relay`.
+   * It is called at the start, when half of the ticket's time is left, and again after a failure.
+   * If it is a client's ticket, it overrides the options `weight`, `durable`, `listen` and `relay`.
    * @default none
    */
   readonly ticket?: string | TicketSource | undefined
@@ -44,8 +44,8 @@ export interface PeerOptions {
    * the peers that have the same secret, and forwards their encrypted traffic where WebRTC fails.
    * It is no member. The secret must come from `createSecret` or `createInvite`. A relay that is
    * away is tried every 2 to 6 seconds. Only a new, empty peer waits at its start, up to
-   * `timeoutMs`, for the data of whoever is online. During a rotation, a peer meets the peers of
-   * each secret that it has.
+   * `timeoutMs`, for the data of whoever is online. While `secret` is a list, the peer meets the
+   * peers of each secret in it.
    * @default none
    */
   readonly relays?: string | readonly string[] | undefined
@@ -73,8 +73,10 @@ export interface PeerOptions {
    */
   readonly founder?: boolean | undefined
   /**
-   * Says that the group existed before this device joined. Until the device has synced, its uploads to
-   * an empty mailbox make nobody's `firstSync` `'complete'`.
+   * Says that the group existed before this device joined. That matters if a relay has lost the
+   * group's mailbox. The device may then upload its own edits there before it has the group's data.
+   * With this option, nobody mistakes those edits for the whole group: downloading them does not
+   * make a peer's `firstSync` `'complete'`.
    * @default false
    */
   readonly invited?: boolean | undefined
@@ -117,14 +119,15 @@ export interface PeerOptions {
    */
   readonly r?: number | undefined
   /**
-   * Durable acknowledgements that a `put` waits for (W). With fewer it fails, unless `durable` is
-   * false.
+   * Durable acknowledgements that a `put` waits for (W). With fewer, the `put` fails. The exception
+   * is a user's device, which can write offline: see `durable`.
    * @default 2, or N where N is less; 1 with `replicas: 'all'`
    */
   readonly w?: number | undefined
   /**
-   * Request timeout in milliseconds. On a device, a wait for the disk or in a queue counts from the
-   * last progress, unless the call names its own `timeoutMs`.
+   * Request timeout in milliseconds. On a device, a request that waits for the disk or in a queue
+   * times out only after this long without any progress there. A `timeoutMs` that is given to a
+   * single call always counts from that call.
    * @default 5000
    */
   readonly timeoutMs?: number | undefined
@@ -198,10 +201,11 @@ export interface PeerOptions {
   readonly evictAfterMs?: number | undefined
   /**
    * Milliseconds for which a new peer must stay connected before it owns partitions, so that short
-   * visits move no data. Meanwhile it reads and writes, but is in no other peer's `members()`. With
-   * `replicas: 'all'` a peer never waits. Where no server stores data, it waits only if this option
-   * is above 60,000 and an owner is online. Use 0 where a few devices must go on together without
-   * their server.
+   * visits move no data. Meanwhile it reads and writes, but is in no other peer's `members()`. Use
+   * 0 where a few devices must go on together without their server. With `replicas: 'all'` a peer
+   * never waits. If no server stores data, a new peer normally does not wait either, because the
+   * data is then only in tabs, and needs another copy. To make it wait even then, for as long as an
+   * owner is online, set more than 60,000.
    * @default 60,000 in a browser, 0 under Node.js
    */
   readonly settleMs?: number | undefined

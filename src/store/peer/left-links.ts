@@ -18,7 +18,8 @@
  *
  * - The first entry with `leftLinks` is the kept storage. The next start opens it.
  * - An entry with `setAsideLinks` is a storage that is *set aside*: its edits must not be sent to
- *   the group. The next start saves those edits, and deletes the storage.
+ *   the group. The next start saves those edits on this device, apart from the group's data, and
+ *   deletes the storage.
  * - An entry with neither is a second copy of the group, which the next start merges into the kept
  *   storage and then deletes. Or it is the storage of a viewer, who has a read-only link and so no
  *   edits. That one is only deleted.
@@ -49,6 +50,7 @@ export interface MovingGroup {
 
 const isWritable = ({ secret }: Invite): boolean => !isReadOnlySecret(secret)
 
+/** True if a storage could serve as the kept one: it is from a full link, and is not set aside. */
 const mayBeKept = (left: LeftStorage): boolean => isWritable(left) && !left.setAsideLinks
 
 function keptStorageOf({ invite, movingFrom }: MovingGroup): LeftStorage | undefined {
@@ -94,8 +96,9 @@ export function relabelOptions(group: MovingGroup): LinkChangeOptions {
 }
 
 /**
- * Returns `movingFrom` for a group that leaves its link. Call it only if the link's owner has
- * announced the next link, or the user has confirmed it.
+ * Returns `movingFrom` for a group that leaves its link. The device's data comes along to the next
+ * link. So call it only if that link can be trusted: the old link's owner has announced it, or the
+ * user has confirmed it.
  *
  * A viewer's storage does not become the kept storage. She may have gone on reading the old
  * mailbox, so her storage may have what a removed person has written there.
@@ -170,7 +173,9 @@ export function withKeptStorage<Group extends MovingGroup>(group: Group): Group 
     .flatMap(left => left.leftLinks?.toReversed() ?? [left])
     .filter(link => mayBeKept(link) && !recordedClusters.has(link.cluster))
   if (unrecordedLinks.length === 0) return group
-  // There may also be a storage that is named after the current link, which must be merged too.
+  // The device may have a storage that is named after the current link, and that no entry lists.
+  // The group goes on with `kept`, so the current link gets an entry, and the next start merges
+  // that storage too.
   const isListed = movingFrom.some(({ cluster }) => cluster === invite.cluster)
   return {
     ...group,

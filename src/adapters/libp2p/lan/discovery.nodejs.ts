@@ -2,9 +2,10 @@
  * mDNS discovery: finds the peers of a cluster on every private IPv4 network of this machine. An
  * answer only says where to dial, and admits nobody. The handshake on the connection decides that.
  *
- * Each network interface has a *link*, which is its mDNS socket. Queries ask for the cluster's
- * `tags`, which are DNS-SD service names. A *review* every few seconds follows the changes of the
- * interfaces, sends a query if one is due, and forgets the peers that have stopped answering.
+ * Each network interface has a *link*, which is its mDNS socket. The peers of a cluster answer
+ * queries for certain DNS-SD service names, the cluster's `tags`. A *review* every few seconds
+ * follows the changes of the interfaces, sends a query if one is due, and forgets the peers that
+ * have stopped answering.
  */
 import { networkInterfaces } from 'node:os'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
@@ -142,7 +143,7 @@ export class MdnsDiscovery implements LanDiscovery {
     const own = [...this.#links.keys()].flatMap(cidr => this.#listeningAt(cidr).map(String))
     const foreign = addresses.filter(address => !own.includes(address))
     if (foreign.length === 0 || this.#probe !== undefined) return
-    // libp2p does not dial an address that ends in its own id.
+    // The id is cut off each address, because libp2p does not dial one that ends in its own id.
     this.#probe = this.#options.probeDuplicate?.(foreign.map(each => each.replace(/\/p2p\/.*/, '')))
     await this.#probe
     this.#probe = undefined

@@ -1,7 +1,8 @@
 /**
  * Patches how libp2p's WebSocket transport opens a socket, in three ways:
  *
- * - It can open the socket at a path, for a server that a proxy serves below one.
+ * - It can open the socket at a path, for a server that a proxy serves at a URL such as
+ *   `https://shop.example/mesh`.
  * - It can take over a socket that a page has opened ahead of time (`../early-dial.ts`).
  * - It closes a socket at once when its dial is aborted. Chromium opens only one WebSocket at a
  *   time to a host, so one that gets no answer would hold up all others for minutes. Under Node.js
@@ -29,8 +30,8 @@ export function patchedWebSockets(
   early?: EarlyDial
 ): TransportFactory {
   // libp2p's timeout for handshakes is off, because `../admission/pending-connections.ts` has its
-  // own. libp2p's would also end a socket that is tunnelled to another server, since libp2p never
-  // sees its upgrade.
+  // own. libp2p's would also end a socket that this server only tunnels to another server. The
+  // handshake on such a socket is with the other server, so libp2p here never sees it finish.
   const create = webSockets({ inboundHandshakeTimeout: 0 })
   return components => {
     const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))
@@ -39,7 +40,7 @@ export function patchedWebSockets(
       const path = paths.get(origin)
       const peer = address.getComponents().find(({ name }) => name === 'p2p')?.value
       // Behind a load balancer, the socket may reach any server of the cluster. `?to=` names the
-      // wanted peer, so that this server can tunnel the socket to it.
+      // wanted peer, so that whichever server gets the socket can tunnel it to that peer.
       const query = peer === undefined ? '' : `?to=${peer}`
       const atRoot = (): Promise<WebSocket> => openSocket(origin, options?.signal, early)
       if (path === undefined) return atRoot()

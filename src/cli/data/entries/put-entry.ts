@@ -39,7 +39,8 @@ interface PutRequest {
 export async function putEntry(request: PutRequest, model: Model): Promise<boolean> {
   const { invocation, terminal, access, key, value } = request
   const name = entryNameOf(key)
-  // A key whose JSON has a mistake would be written as a plain key, which no page reads.
+  // The key begins like JSON, but names no entry, so it probably has a typing mistake. Without this
+  // check it would be written as a plain key, which no page reads.
   if (name === undefined && invocation.has('model') && decodeUtf8(key)?.startsWith('[') === true)
     throw usageError(
       `The key of an entry is JSON like '["tasks","milk"]', with two backslashes for each one. Nothing was written.`
@@ -48,6 +49,7 @@ export async function putEntry(request: PutRequest, model: Model): Promise<boole
   // copy what `dynamesh get` has given it.
   if (name === undefined || appKindOf(value) === 'entry') return false
   const [list] = name
+  // If the user has given --model, a list that the model does not declare is an error.
   const options = invocation.has('model') ? model.mustHave(list) : model.optionsOf(list)
   if (options === undefined) return false
   const rawOnlyFlag = ['add-sibling', 'context', 'context-file'].find(flag => invocation.has(flag))

@@ -6,7 +6,10 @@ import type { DateOrder } from '../choices.ts'
 import type { Readings } from './spellings.ts'
 
 export interface WrittenDate {
-  /** The possible days, each like `2027-01-31`. */
+  /**
+   * The day under each order, like `2027-01-31`. An unambiguous date has the same day under both.
+   * An order that gives no real day is left out.
+   */
   readonly days: Readings<DateOrder>
   /** Like `14:30:00.000`. */
   readonly time: string | undefined
@@ -21,8 +24,8 @@ const dayMs = 86_400_000
 const months =
   'january february march april may june july august september october november december'.split(' ')
 /**
- * The end of a date, as in `T14:30:05.250+01:00` or `, 2:30 pm`. The groups are the hours, the
- * minutes, and optional seconds, fraction, am or pm, and zone.
+ * The end of a date, as in `T14:30:05.250+01:00` or `, 2:30 pm`. The capture groups are the hours,
+ * the minutes, and optional seconds, fraction, am or pm, and zone.
  */
 const timePattern =
   /(?:T|,?\s+)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:\.(\d+))?)?\s*([ap]m)?\s*(Z|UTC|GMT|[+-][01]\d(?::?[0-5]\d)?)?$/i

@@ -6,7 +6,9 @@
  *
  * The importer learns a field's type by trying values on it (`field.ts`):
  * - `field.takes(value)` is true if the value passes the field's validation.
- * - `field.expects(value)` is true if the value also has the type that the app means.
+ * - `field.expects(value)` is true if the value also has the type that the app means. A field
+ *   `register(0)` takes anything, even the text `"12"`. But its default shows that the app means a
+ *   number, so it does not expect that text.
  * - `field.fallback` is the field's default value, and `field.empty` is what an empty cell gives.
  *
  * `fromCell` and `fromJson` both lead to `#read`, which chooses the type. `#number`, `#date`,
@@ -223,8 +225,9 @@ export class ValueReader {
   }
 
   /**
-   * Reads a number. `readings` has its digits for each decimal mark that fits the text, as `1,234`
-   * fits both.
+   * Reads a number. `readings` has the number that the text means with a decimal point, and the one
+   * that it means with a decimal comma, as far as the text allows each. `1,234` has both readings:
+   * 1234 and 1.234.
    */
   #number(cell: Cell, readings = numberReadings(cell.text)): number {
     const { column, isNumber = false } = cell
@@ -346,8 +349,8 @@ function flagOf(cell: Cell): boolean {
 }
 
 /**
- * Splits a list such as `red, green`, or `{red,green}` from Postgres. It refuses digits, which
- * could be texts or numbers.
+ * Splits a list such as `red, green`, or `{red,green}` from Postgres. It refuses a list with an
+ * item such as `7`, which could be meant as a text or as a number.
  */
 function wordsOf(cell: Cell): readonly string[] {
   const words = cell.text

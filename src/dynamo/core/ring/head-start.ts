@@ -11,9 +11,10 @@
  *
  * The loss is estimated as in the coupon collector's problem. Think of a peer as making random
  * *draws* from the Q partitions, where a draw is wasted if it hits a partition that the peer owns
- * already. Getting m partitions then takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. That applies to
- * all places among a partition's owners but the first. A heavy peer needs a large m, and so wastes
- * more draws. Its head start compensates for those.
+ * already. Getting m partitions then takes Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. A partition's N
+ * owners fill N *places*, from the nearest on. No draw is wasted for the first place, since nobody
+ * owns the partition yet, so the estimate applies only to the other places. A heavy peer needs a
+ * large m, and so wastes more draws. Its head start compensates for those.
  *
  * The lightest peers get no head start, so rings of equal peers are unaffected. Nor does a peer
  * that shares its *zone* (failure domain) with others. A partition takes its owners from different
@@ -33,7 +34,8 @@ export interface HeadStartInput {
 }
 
 /**
- * Fixed-point scale of head starts and draws. At this precision all products stay exact integers.
+ * Fixed-point scales: `SCALE` for head starts, and `PRECISION` for draws. With them, all products
+ * stay exact integers.
  */
 const SCALE = 2 ** 12
 const PRECISION = 2 ** 26
@@ -52,6 +54,8 @@ export function headStarts({ partitions, owners, weights, zones }: HeadStartInpu
   const isAlone = aloneInZone(zones)
   return weights.map((weight, peer) => {
     if (weight === lightest || !isAlone(peer)) return 1
+    // The head start is the draws that the lightest peer needs for each unit of its weight, divided
+    // by the same figure for this peer.
     const scaled = (SCALE * weight * drawsOfLightest) / (lightest * (drawsNeeded[peer] as number))
     return Math.min(SCALE, Math.floor(scaled)) / SCALE
   })

@@ -30,7 +30,7 @@ export interface RingMember {
 
 /** The numbers that all peers of a cluster share for its whole life. */
 export interface RingOptions {
-  /** Name of the cluster; it seeds the peers' tokens. */
+  /** Name of the cluster; it seeds the hashes by which peers are assigned to partitions. */
   readonly cluster: string
   /**
    * Number of partitions (Q), a power of two in `8 .. 65536`; with 40 or more for each peer the
@@ -40,7 +40,8 @@ export interface RingOptions {
   /** Owners of each partition (N), `1 .. 16`. */
   readonly replicas: number
   /**
-   * Durable owners of each partition while there are as many durable peers, `0 .. replicas`.
+   * How many of each partition's owners must be durable peers, `0 .. replicas`. If the cluster has
+   * fewer durable peers than that, each of them owns every partition.
    * @default 2, or 1 where `replicas` is 1
    */
   readonly durableOwners?: number

@@ -7,10 +7,10 @@
  * A member whose graves do not reach back to the beginning of the absence cannot name all deletes.
  * It is called *graveless*: it ran a release without graves, or has forgotten old ones. Say that
  * Ada returns with a value that the graveless Ben lacks. Either the value was deleted, or Ben has
- * never received it. Ada can rule out the second only if she recorded, before she left, that Ben
- * held all her copies of that partition. Ben then *vouches* for the partition (`vouchers.ts`). Ada
- * *discards* all her old copies of it (`discard.ts`), and Ben sends her those that still exist.
- * Copies are discarded in no other case.
+ * never received it. But if Ada recorded before she left that Ben held all her copies of that
+ * partition, then he did receive it, and it must have been deleted. Ben is then said to *vouch* for
+ * the partition (`vouchers.ts`). Ada *discards* all her old copies of it (`discard.ts`), and Ben
+ * sends her those that still exist. Copies are discarded in no other case.
  *
  * While a peer doubts, it is *closed*: it serves no request for its copies, and counts as joining.
  * Its hints are still delivered. Its callers' writes go to other coordinators, or are kept here
@@ -43,6 +43,7 @@ export interface RejoinDependencies extends GraveExchangeDependencies {
   readonly lease: EpochLease
   readonly reads: OpenReads
   readonly absence: GraveExchangeDependencies['absence'] & {
+    /** Every put that was coordinated here up to this cluster time has its copies or hints. */
     readonly confirmedMs: number
     readonly vouchers: Vouchers
     isFarAhead(timeMs: number): boolean
@@ -97,9 +98,9 @@ export class Rejoin extends Machine<RejoinDependencies> {
 
   replied(from: PeerId, { id, timeMs, gravesMs, mayVouch, gaps }: MessageOf<'pong'>): void {
     if (id !== this.#pingId || !otherMembers(this.dependencies.routing).includes(from)) return
-    // The member's graves begin at the cluster time `timeMs - gravesMs`. `isFarAhead` is true if
-    // deletes that this peer has missed may have been reaped before that time, and so have no
-    // grave.
+    // The member has the graves of the last `gravesMs`, up to its cluster time `timeMs`. If they
+    // begin long after this peer went away (`isFarAhead`), a delete that this peer has missed may
+    // have been reaped earlier, and the member has no grave of it.
     const isGraveless = this.dependencies.absence.isFarAhead(timeMs - gravesMs)
     // `mayVouch` says only that the member is up, and does not doubt its own copies. For which
     // partitions it vouches is decided later, in `#partitionsToDiscard`. A graveless member that
@@ -166,8 +167,9 @@ export class Rejoin extends Machine<RejoinDependencies> {
   /** The partitions for which a reachable member without graves vouches, and has no gap. */
   #partitionsToDiscard(): ReadonlySet<number> {
     const { routing, absence } = this.dependencies
-    // Reaping needs the consent of all owners. So if the ring never changed, this peer was an owner
-    // throughout, and nothing of its partitions was reaped without it.
+    // Reaping needs the consent of all owners. If the fingerprint is the same, the ring never
+    // changed. So this peer was an owner throughout, and nothing of its partitions was reaped
+    // without it.
     if (this.knowsMembers && this.#membersBefore === this.#membershipFingerprint()) return new Set()
     return absence.vouchers.partitionsOf((owner, partition) => {
       const gaps = this.#gapsOfGraveless.get(owner)

@@ -24,8 +24,9 @@ export class Operator extends Machine<OperatorDependencies> {
   readonly #cutoffs = new Publisher(this.dependencies, this.dependencies.cutoffs.list)
 
   /**
-   * False if the list is full, and the revocation that it would forget next is still needed: that
-   * of a member, or of a client whose ticket may still be valid.
+   * False if one more revocation would let a revoked peer in again. A full list makes room by
+   * forgetting a revocation (`nextForgotten`). That is safe only if the revoked peer was no member,
+   * and if all tickets that it may have had have expired.
    */
   hasCapacityToRevoke(wallMs: number): boolean {
     const first = this.#revocations.list.nextForgotten
@@ -64,8 +65,8 @@ export class Operator extends Machine<OperatorDependencies> {
   }
 
   /**
-   * Ends a client's tickets. `lifetimeMs` is that of its longest ticket. `done` is called once
-   * another member has the cutoff, or after `timeoutMs`.
+   * Ends a client's tickets. `lifetimeMs` is the longest time for which one of those tickets is
+   * valid. `done` is called once another member has the cutoff, or after `timeoutMs`.
    */
   cutOff(
     peer: PeerId,
@@ -75,7 +76,9 @@ export class Operator extends Machine<OperatorDependencies> {
   ): void {
     const known = this.#cutoffs.list.get(peer)
     const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
-    // The cutoff is kept until all those tickets have expired, rounded up to a full hour.
+    // The cutoff is kept until all those tickets have expired. The members' lists differ briefly
+    // whenever they forget a cutoff, because their clocks differ. Rounding up to a full hour lets
+    // that happen only once an hour.
     const untilMs = Math.max(
       Math.ceil((atMs + lifetimeMs + clockSkewMsMax) / hourMs) * hourMs,
       known?.untilMs ?? 0

@@ -51,12 +51,15 @@ export class Revocations extends Machine<SignedListDependencies> {
       row: revocationRow,
       rowKey: revocationKey,
       signedBytes: payload => revocationBytes(options.configuration.cluster, payload),
+      // `SignedList` calls its statements `notes`. They travel in the message `tickets`.
       messageOf: ({ notes, ...rest }) => ticketsOf({ revocations: notes, ...rest }),
       isForgottenBefore,
+      // This is called when a new revocation takes effect on this peer.
       took: ({ peer }) => {
         this.#lockOut(peer)
         this.io.report({ type: 'revoked', peer })
       },
+      // This is called when this member has sent new revocations to the other members.
       passedOn: fresh => this.#tellClients(fresh)
     })
   }
@@ -75,6 +78,10 @@ export class Revocations extends Machine<SignedListDependencies> {
     this.list.start()
   }
 
+  /**
+   * Call when a peer has connected. A member compares its whole list with this peer's. A client is
+   * only sent the revocations of the peers that are in this peer's view.
+   */
   connected(peer: PeerId): void {
     const { gate, membership } = this.dependencies
     this.list.connected(peer)

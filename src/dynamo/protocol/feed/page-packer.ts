@@ -18,11 +18,13 @@ export const noItems: Uint8Array = new Uint8Array(0)
 /**
  * Encodes and compresses items. Each key is sent without `prefix`, which names the list.
  *
- * Each sibling has a list of the writes that it has superseded, and that list takes space. If an
- * item has just one sibling, only the latest `namesMax` entries of the list are sent. The reader
- * can tell from the record's context that the older writes are superseded. The exception is an
- * entry with the placeholder `unconfirmedDot`, such as the creation marker of a value that expires.
- * No context covers that dot, so such an entry is always sent.
+ * Each sibling has a list that names the writes which it has superseded, and that list takes space.
+ * If an item has just one sibling, at most `namesMax` of those names are sent. The reader can tell
+ * from the record's context that the other writes are superseded.
+ *
+ * Some entries of the list have no real dot, but the placeholder `unconfirmedDot`. An example is
+ * the marker with the creation time of a value that expires. The context says nothing about such
+ * entries, so they are always sent.
  */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
   return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))
@@ -36,7 +38,10 @@ export function pagesStayHere(routing: Routing): boolean {
   return isFullReplica(routing) && !routing.isDurable(routing.self)
 }
 
-/** Like `packItems`, but skips the search for repeats if the page never leaves this peer. */
+/**
+ * Like `packItems`, but if the page never leaves this peer, it is packed with an empty list of
+ * repeats, which saves the search for them.
+ */
 export function packItemsAt(
   routing: Routing,
   prefix: Uint8Array,

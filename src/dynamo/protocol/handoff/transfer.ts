@@ -1,14 +1,15 @@
 /**
  * Rebalancing after a ring change (the paper, section 4.9). If this peer stores a partition that it
- * no longer owns, it must send it to the new owners. The partition is *owed* to each owner until
- * that owner confirms it. The *serving* ring is the one before the change, and the *next* ring the
- * one after it (`membership/rings.ts`).
+ * does not own after the change, it must send it to the new owners. The partition is *owed* to each
+ * owner until that owner confirms it. The *serving* ring is the one before the change, and the
+ * *next* ring the one after it (`membership/rings.ts`).
  *
  * **This peer drops its copies of a partition only when every current owner has confirmed exactly
  * the records that are still here.** If the partition has changed meanwhile, it is compared again.
- * While this peer is still an owner in the serving ring, it keeps its copies. Once the ring change
- * has ended, a second pass compares and drops them. A copy with a hint stays until the hint is
- * delivered.
+ * A partition can thus take two passes. During the change, this peer is still its owner in the
+ * serving ring, and must answer reads. So the first pass sends the copies, and keeps them. Once the
+ * change has ended, a second pass compares them again, and drops them. A copy with a hint stays
+ * until the hint is delivered.
  *
  * The digest of the last ring that was *settled*, with nothing left to send or to receive, is kept
  * in storage. A start that finds another digest makes a new pass.
@@ -240,7 +241,10 @@ export class Transfer extends Machine<TransferDependencies> {
     else this.#owe(partition, owed.targets)
   }
 
-  /** Call when the pass has ended, or one owner has confirmed everything. */
+  /**
+   * Call when the pass has ended, or one owner has confirmed everything. Other peers may have asked
+   * whether they have got all their copies from this one, and can perhaps be answered now.
+   */
   progressed(): void {
     if (!this.isRunning) this.dependencies.gaps.workedThrough()
     this.dependencies.completion.answerQueries()
@@ -258,6 +262,10 @@ export class Transfer extends Machine<TransferDependencies> {
     if (this.pass.isOutdated) this.restart()
   }
 
+  /**
+   * Stops all sending, and replaces the pass with an empty one. `isRunning` is false if the ring is
+   * settled, so that the new pass has nothing to do.
+   */
   #newPass(isRunning: boolean): Pass {
     this.dependencies.sender.stop()
     this.isRunning = isRunning
@@ -299,6 +307,7 @@ export class Transfer extends Machine<TransferDependencies> {
       this.pass.owed.set(partition, { targets, waiting: new Set(targets), hashes: [] })
     for (const target of targets) {
       sender.owe(target, partition)
+      // The progress report counts only the partitions that go to a new owner.
       if (!routing.rings().serving.isOwner(target, partition))
         moves.planned('give', partition, index.merkleHashOf(partition).count, target)
     }

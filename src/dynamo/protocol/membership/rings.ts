@@ -2,8 +2,8 @@
  * The two rings of a view, which make joint quorums possible during a membership change. The
  * *serving* ring has the members that are up or leaving, the *next* ring those that are up or
  * joining. They are the same while no member joins or leaves. A *pending owner* owns a partition
- * only in the next ring. While a member changes its weight or zone, the serving ring still uses
- * the `former` ones.
+ * only in the next ring. While a member changes its weight or zone, its record keeps the old values
+ * in the field `former`. The serving ring uses those, and the next ring uses the new ones.
  *
  * Copies move to the pending owners. Until the change has ended, the serving owners keep their
  * copies, and requests need a quorum in both rings. So quorums overlap whether or not a coordinator
@@ -56,8 +56,9 @@ export function ringsOf(
 
 /**
  * Returns one digest for both rings, by which peers tell that they mean the same ring change. The
- * next ring's digest would not do. If Ada loses her disk and joins again, she is missing from the
- * serving ring for a while, but the next ring is the same as before.
+ * next ring's digest would not do. Say that Ada loses her disk and joins again. She is missing from
+ * the serving ring for a while, but the next ring is the same as before. By the next ring's digest
+ * alone, peers could not tell this change from the state before it.
  *
  * Peers send each other this digest, so all releases must compute the same one from the same view.
  * A peer of a release that does not know `former` computes its serving ring from the new weights

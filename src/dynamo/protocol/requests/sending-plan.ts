@@ -18,8 +18,8 @@ import { firstReachable, expectedAmong, type Routing } from '../partition/routin
 export interface SendingPlan {
   /**
    * Each peer that is sent the write, with the owners on whose behalf it gets it: itself if it is
-   * an owner, an unreachable owner if it is a fallback, and none if it owns the key only during a
-   * ring change.
+   * an owner, an unreachable owner if it is a fallback, and none if it is an old owner, which loses
+   * the key when a ring change ends.
    */
   readonly recipients: Map<PeerId, readonly PeerId[]>
   /** The owners for which the coordinator itself stores a hint. */
@@ -41,6 +41,7 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
     if (isFallback) unreached = unreached.slice(1)
   }
   if (sloppy && unreached.length > 0) {
+    // The `false` lets the search go on past the owners. The set has the peers to leave out.
     const fallbacks = firstReachable(
       routing,
       partition,
@@ -57,10 +58,11 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
   for (const owner of ownersInBoth(routing.rings(), partition))
     if (!recipients.has(owner) && owner !== routing.self && routing.isReachable(owner))
       recipients.set(owner, [])
-  // Normally the coordinator stores hints only for the owners that nobody stands in for. In two
-  // cases its own copy lasts only as long as a hint needs it: if it is a fallback, and if it is
-  // *closed*, and may discard its copies after a long absence. It then stores a hint for every
-  // other owner.
+  // Normally the coordinator stores hints only for the owners that nobody stands in for. But in two
+  // cases it may drop its own copy unless a hint needs that copy. One is a fallback, which does not
+  // own the key. The other is a *closed* peer, which may discard its copies after a long absence.
+  // Such a coordinator stores a hint for every other owner, so that its copy stays until they all
+  // have the write.
   const plan = { recipients, ownHints: isFallback || routing.isClosed() ? others : unreached }
   for (const owner of others)
     assert(reaches(plan, owner), 'an owner gets neither a write nor a hint')

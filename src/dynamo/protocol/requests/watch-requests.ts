@@ -1,13 +1,13 @@
 /**
  * A *watch* reports the changes of a key or a list to a caller. This is the watching peer's side,
- * and `watch-server.ts` is the owner's. It works by long polling: the watcher holds a lease at one
- * owner, which replies when its copy changes. An idle key costs one renewal every 40 seconds. An
- * owner that goes away or no longer owns the key is replaced by the next. A watcher that owns the
- * key itself needs no lease, because it gets the writes.
+ * and `watch-server.ts` is the owner's. A watcher that owns the key itself gets all writes anyway.
+ * Any other watcher long-polls one owner, and turns to the next if that one goes away or no longer
+ * owns the key.
  *
- * A *lease* is a subscription that ends unless it is renewed. Each renewal is a `fetch` with the
- * version that the owner told last. The owner answers as soon as its version differs from that one.
- * The watcher then reports a change, so that its caller reads again, and renews the lease.
+ * For that, the watcher holds a *lease* at the owner, a subscription that ends unless it is
+ * renewed. Each renewal is a `fetch` with the version that the owner told last. The owner answers
+ * as soon as its version differs from that one. The watcher then reports a change, so that its
+ * caller reads again, and renews the lease. An idle key costs one renewal every 40 seconds.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchMsMax } from '../../core/limits.ts'
@@ -86,7 +86,11 @@ class Lease extends Machine<RequestDependencies> {
     this.#renew()
   }
 
-  /** A joining owner may not get all writes yet, so it cannot report them all. */
+  /**
+   * True if every change is reported. Either this peer owns the key, or another owner has answered
+   * the lease, and has not refused it. That owner must not be joining, because a joining owner may
+   * not get all writes yet.
+   */
   get isLive(): boolean {
     const hasAllWrites =
       this.#remoteOwner !== undefined && !this.dependencies.routing.isJoining(this.#remoteOwner)

@@ -69,7 +69,7 @@ export function endIfAt(endpoint: string): Promise<void> {
 }
 
 /**
- * Ends the subscription if no group wants notices. Then not even a relay that has missed the
+ * Ends the subscription if no group wants notifications. Then not even a relay that has missed the
  * request to unsubscribe can wake the device.
  */
 export function endIfUnused(): Promise<void> {
@@ -94,7 +94,8 @@ async function subscribe(): Promise<Subscribed> {
   const pair = await vapidPair()
   const existing = await pushManager.getSubscription()
   const isReusable = existing !== null && (await hasKey(existing, pair))
-  // Subscribing without the permission would ask the user for it outside a tap.
+  // Without the permission, `pushManager.subscribe` would ask the user for it. She should be asked
+  // only in response to a tap of hers, and this function also runs without one.
   if (!isReusable && Notification.permission !== 'granted')
     return { problem: 'The browser needs the permission again. Switch notifications off and on.' }
   if (!isReusable) await existing?.unsubscribe()

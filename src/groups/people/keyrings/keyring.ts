@@ -18,12 +18,15 @@
  * | `abandoned`      | the links from before her removal, whose unsent edits must not come along  |
  * | `copies`         | the group's id on each device that has not *forgotten* (deleted) the group |
  *
- * Each link has a cluster of its own, so a cluster's name also names a link. A *roster* is the
- * owners' signed list of the group's people. Despite its name, `invite.roster` is not that list,
- * but the id of its signer. The list itself is in the entry's own field `roster`.
+ * Each link has a cluster of its own, so a cluster's name also names a link. A *roster* is an
+ * owner's signed announcement of a link, with the list of the group's people. Two fields have that
+ * name: an entry's `roster` is such a document, while `invite.roster` is only the owner's id.
  *
  * The person has key pairs of her own for each group, and her devices share them. So two entries
- * that *share a key* are of one group, whatever their links are.
+ * that *share a key* are of one group, whatever their links are. The pairs are in `keys`. A
+ * *lockout* replaces them after she has lost a device: `lockout` is set while one is under way, and
+ * `retired` has the ids of the replaced keys. `isGuest` says that she has joined by a personal
+ * invitation.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
@@ -192,9 +195,10 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
 }
 
 /**
- * Merges two entries of one group. A link wins if one of the person's devices has moved to it from
- * the other link, or if the other link is outdated. Otherwise each device keeps its link, until the
- * roster leads both devices to the same link.
+ * Merges two entries of one group. If their links differ, the result has the link of `other` only
+ * if that is clearly newer: `other` has left the link of `kept` behind (`clustersLeftBy`), and the
+ * reverse is not so. Otherwise it has the link of `kept`. If neither link is newer, each device
+ * thus keeps its own, until the rosters lead both to the same link.
  */
 function mergeEntries(kept: KeyringGroup, other: KeyringGroup): KeyringGroup {
   const { keys, lockout, retired } = mergedKeys(kept, other)
@@ -256,8 +260,9 @@ function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly stri
 
 /**
  * True if the entry `old` is an outdated state of the same group as `current`. Three things must
- * hold: `old` has never left the link by which it was joined, `current` is not at a read-only link,
- * and `current` records that the owner of the link of `old` has replaced that link.
+ * hold: `old` is still at the link at which the person joined (it has no `former` links), `current`
+ * is not at a read-only link, and `current` records that the owner of the link of `old` has
+ * replaced that link.
  *
  * The first condition prevents an attack. Eve was removed from Ada's group, and so knows its
  * replaced link. She also owns another group, of which Ben is a member, and she moves her group to

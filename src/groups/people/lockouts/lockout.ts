@@ -17,6 +17,10 @@
  *
  * Until step 3 the phone stays in the group. This file is Ada's side: it begins the lockout, and
  * resumes it at each start of a group.
+ *
+ * Two helpers recur. `checkRoster` reads a group's rosters from the relays, and follows them to the
+ * newest link. `finishMove` completes step 1 if it was interrupted after the keyring was replaced,
+ * and before the groups got their keys.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { LockoutResult } from '../../api/people.ts'
@@ -101,9 +105,10 @@ async function fetchGroupsOfLostDevice(host: PeopleHost): Promise<void> {
  * True if the lockout cannot get the lost device out of this group. There are three such cases:
  *
  * - The thief has led this device to a link of his own, so the lockout has missed the real group.
- * - The group has no owner, or no roster can list this person (`isLockable`).
- * - The thief was quicker: an owner has granted *his* request, so Ada's id is now a former id of
- *   his.
+ * - The group has no owner, or Ada has merely opened its read-only link, and so is in no roster
+ *   (`isLockable`).
+ * - The thief was quicker: an owner has granted *his* request. The roster then lists his new key in
+ *   Ada's place, with her keys as its former ids.
  */
 async function keepsLostDevice(host: PeopleHost, group: KnownGroup): Promise<boolean> {
   const { keys, link } = membershipOf(group)

@@ -119,9 +119,9 @@ export class Calls {
   }
 
   /**
-   * Makes room for one more operation, or throws `ERR_OVERLOADED`. At the limit, the oldest waiting
-   * call is refused in favour of the new one: a call of this queue, or else one that waits in
-   * `others`.
+   * Makes room for one more operation, or throws `ERR_OVERLOADED`. At the limit, the oldest call in
+   * the queue is refused in favour of the new operation. If none is queued, `others` may refuse one
+   * instead. That is the keys' locks, at which calls wait too.
    */
   mustHaveCapacity(others?: { refuseOldest(error: StoreError): boolean }): void {
     if (this.#operations < this.#inFlightMax || this.#queue.refuseOldest()) return
@@ -134,7 +134,7 @@ export class Calls {
     this.#operations += 1
   }
 
-  /** An operation has taken one of many steps. */
+  /** A long operation calls this after each of its steps, to show that it is making progress. */
   advanced(): void {
     this.steps += 1
     this.#recordProgress()
@@ -164,6 +164,8 @@ export class Calls {
     const { signal, bytes, timeoutMs } = subject
     if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
     if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
+    // Calls that pause before a retry are not in the queue, but their bytes count towards its
+    // limit.
     if (!this.#queue.ensureCapacity(bytes + this.#retries.pausedBytes))
       return Promise.reject(this.#overloaded(tooMany(this.#inFlightMax)))
     this.#lastCall += 1
@@ -245,6 +247,10 @@ export class Calls {
     pending.reject(error)
   }
 
+  /**
+   * Takes a call out of the table and the queue. `isServed` is true if the call has succeeded. The
+   * queue then uses its latency to adjust how many calls run at once.
+   */
   #remove(call: number, isServed = false): PendingCall | undefined {
     const pending = this.#pending.get(call)
     if (pending === undefined) return undefined

@@ -28,7 +28,8 @@ import type { JoiningNetwork } from '../runtime/platform.ts'
 import type { PeerEventEmitter } from './peer-events.ts'
 
 /**
- * - `connecting`: the peer has just started, or has just lost its last connection. Reads wait.
+ * - `connecting`: the peer has just started, or has just lost its last connection. Reads wait for a
+ *   connection meanwhile.
  * - `connected`: it has a connection to some peer.
  * - `disconnected`: the wait for a connection is over, or the app has cut the network.
  */
@@ -77,8 +78,8 @@ export interface Restore {
   /** The time of the backup, by this peer's clock. It is 0 if unknown. */
   readonly backupAtMs: number
   /**
-   * The starts and ends of the spans whose writes were lost, by this peer's clock
-   * (`store/support/restore-mark.ts`).
+   * The periods of time whose writes the servers have lost, each as a start and an end by this
+   * peer's clock (`store/support/restore-mark.ts`).
    */
   readonly lostSpansMs?: readonly number[]
 }
@@ -88,7 +89,7 @@ export class Connectivity {
   ownRestore: Restore | undefined
   /** Hears what a server tells this device, before any request is sent to that server. */
   onRestore: ((restore: Restore) => void) | undefined
-  /** The outbox sets this. */
+  /** Tells whether the device has writes to deliver. The outbox sets this function. */
   hasUnsentWork: () => boolean = () => false
   readonly #dependencies: ConnectivityDependencies
   /** Requests that wait while the peer is `connecting`. */
@@ -101,7 +102,10 @@ export class Connectivity {
   #connectingUntilMs = 0
   /** The last refusal since a connection last opened. */
   #refusal: JoinRefusal | undefined
-  /** True while a refusal may still fail the start. Keeps it from being reported twice. */
+  /**
+   * True until the peer's start is over. A refusal may still fail the start, whose error then
+   * reports it. So the warning about a refusal is held back until then.
+   */
   #isStarting = true
   readonly #listeners = new Set<() => void>()
   /** Until then, a dial that has not failed keeps a device `undecided`. Always 0 on a server. */
@@ -139,6 +143,7 @@ export class Connectivity {
   get #reachState(): ReachState {
     if (this.isReaching) return 'reaching'
     const { clock, network, ringPeer } = this.#dependencies
+    // Asked about this peer itself, the network tells whether the platform reports being offline.
     if (this.#isCut || network.obstacle?.(ringPeer.self)?.reason === 'offline') return 'offline'
     const isDialling =
       clock.monotonicMs() < this.#diallingUntilMs &&

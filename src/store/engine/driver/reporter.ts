@@ -153,6 +153,9 @@ export function reporter(
         return
       case 'left':
         hasLeft = true
+        // `isHeard` is true if a member has stored that this peer has left. Without that, members
+        // may go on waiting for this peer. No warning is needed if the ring is empty, or if this
+        // peer is a client or is transient, because nobody waits for it then.
         if (!event.isHeard && ringPeer.ring().members.length > 0 && !isClientOrTransient())
           options.logger.warn(unconfirmedLeaveWarning)
         return memberChanged(ringPeer.self)

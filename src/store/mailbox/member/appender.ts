@@ -49,7 +49,7 @@ export interface Refusal {
 interface AppendOptions {
   /** True if the append may use the mailbox's reserve, which ordinary edits leave free. */
   readonly usesReserve: boolean
-  /** True if the mailbox then has all of this replica. */
+  /** True if this segment ends the upload: with it, the mailbox has all that this device has. */
   readonly isLast: boolean
 }
 
@@ -142,6 +142,8 @@ export class Appender {
     const { known, client } = this.#exchange
     await known.contents()
     known.forget()
+    // The empty segment is not the end of an upload, so `isLast` is `false`. The `true` below is
+    // `usesReserve`, which lets the segment into a full mailbox.
     const summary = { ...this.#summary(false), isErased }
     const { segment, name, listing } = await this.#seal(
       names,
@@ -170,16 +172,18 @@ export class Appender {
     const bytesBefore = storedBytesOf(known.checkpoint.names)
     const remembered = this.#capacities.get(usesReserve)
     const isRecent = remembered !== undefined && run.clock.monotonicMs() < remembered.untilMs
+    // An append that does not grow the mailbox is always tried.
     if (isRecent && bytesAfter > Math.max(remembered.bytes, bytesBefore)) return remembered
     const result = await client.append(name, segment)
     if (result.status === 'stored') return undefined
     if (result.status === 'conflict') throw conflictError()
     const capacity = {
-      // The relay does not state the capacity, so this takes the lower of two upper bounds. One is
-      // that the refused size did not fit. The other is the present size plus the relay's
-      // `freeBytes`. That second bound is wrong for an append that may use the reserve, because
-      // `freeBytes` leaves the reserve out. It is not enough by itself either, because a relay may
-      // round sizes up.
+      // The relay does not state the capacity, so it is estimated by the lower of two upper bounds.
+      //
+      // The first bound is just below `bytesAfter`, which did not fit. It always holds. The second
+      // is the present size plus the relay's `freeBytes`. That can be too high, because a relay may
+      // round sizes up. And `freeBytes` leaves the reserve out, so the second bound is ignored for
+      // an append that may use the reserve.
       bytes: Math.min(bytesAfter - 1, usesReserve ? Infinity : bytesBefore + result.freeBytes),
       message: result.message,
       untilMs: run.clock.monotonicMs() + capacityKnownMs

@@ -38,7 +38,10 @@ export interface PartCount extends Pick<PartWork, 'state' | 'unsent' | 'refused'
 /** Asks a tab. The answer to every question has the counts of its parts. */
 export type AskParts = (question: PartsQuestion) => Promise<readonly PartCount[]>
 
-/** Lets the running peer ask this tab until the signal aborts. */
+/**
+ * Hands the function `back` to the running peer, which calls it to ask this tab, until the signal
+ * aborts.
+ */
 type Offer = (caller: { back: AskParts; signal: AbortSignal }) => Promise<void>
 
 export class TabParts {
@@ -82,8 +85,8 @@ export class TabParts {
    * - With a `milestone`, the write waits for one named event, such as the founding of a team. The
    *   part itself says when that has happened.
    * - With `isPerTab`, the work lives in the memory of a single tab, so the outbox asks every tab.
-   *   This tab waits only for its parts that have unsent work and no `name`. (A `name` names a
-   *   store that the tabs share.) The wait also ends if those parts fail.
+   *   This tab waits until each of its own busy parts has sent its work, or has failed. It does not
+   *   wait for a part with a `name`, because that part's work is in a store that the tabs share.
    * - Otherwise all tabs share the work, as they share the queue of uploads, and the outbox takes
    *   the first tab's answer. After a reload, the app may not have added its part yet, although the
    *   stored queue has work. So this first waits until a part of that kind is there.
