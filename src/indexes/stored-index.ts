@@ -9,8 +9,10 @@
  *
  * An entry's rows are not stored if the entry is unreadable, or if something in it will expire and
  * so change its rows. The entry gets a *reread* row in their place, which makes each visit read it
- * again. Listings and reread rows sort after the rows of all keys (`README.md`). The caller must
- * not begin a call of this class before the last one has ended.
+ * again. Listings and reread rows begin with letters that make them sort after the rows of all keys
+ * (`README.md`).
+ *
+ * The class has no lock, so the caller must await each call before it makes the next.
  */
 import type { ListChanges } from '../store/api/changes.ts'
 import type { IndexRecords } from '../store/extension/index-records.ts'
@@ -32,9 +34,9 @@ interface FeedState {
   /** How many entries the last build has been through. */
   readonly entries: number
   /**
-   * The highest entry id since the reset, encoded as the start of its listing. An entry with a
-   * higher id is new to the index, so it has no old rows to look up. A reset sends the entries in
-   * order, so that saves nearly all lookups of a build.
+   * The highest entry id since the reset, in the form that `listingOf` gives. An entry with a
+   * higher id is new to the index, so it has no old rows to look up. After a reset the feed sends
+   * the entries in order, so this saves nearly all lookups while the index is built.
    */
   readonly lastListing: string
 }
@@ -82,7 +84,10 @@ export class StoredIndex extends SortedRows<FeedState> {
     return rows.map(row => row.slice(rereadMark.length))
   }
 
-  /** A row that stays is not touched, so an edit of a field that is not indexed changes no row. */
+  /**
+   * Adds an entry's new rows (`true`), and removes its outdated ones (`false`). A row that stays is
+   * not touched, so an edit of a field that is not indexed changes no row.
+   */
   #replaceRows(before: ReadonlySet<string>, after: ReadonlySet<string>): void {
     for (const row of after) if (!before.has(row)) this.set(row, true)
     for (const row of before) if (!after.has(row)) this.set(row, false)

@@ -119,8 +119,8 @@ interface LockHolder {
   /** Aborts when the lock is lost. */
   readonly lease: AbortSignal
   /**
-   * The last opener was a tab of this same run of the browser, so no crash can have torn Chromium's
-   * own log (`chromium-log.ts`).
+   * True if this tab takes the storage over from another tab. The browser has then kept running
+   * since the last opening, so `#ruleOutTornLog` has no crash to guard against.
    */
   readonly isTakeover: boolean
   /**
@@ -332,6 +332,7 @@ class IndexedDbStorage implements Storage {
    * if it fails, for example at the quota.
    */
   #ruleOutTornLog(wasLeftOpen: boolean): void {
+    // These are the storages that this page, or the page before its reload, has checked already.
     const checked = checkedStorages()
     if (checked.has(this.#location) || this.#lockHolder?.isTakeover === true) return
     checked.add(this.#location, wasLeftOpen ? beginNewLog() : undefined).catch(() => undefined)
@@ -409,6 +410,8 @@ class IndexedDbStorage implements Storage {
       for (const [index, key] of uncachedKeys.entries())
         sizes.set(toMapKey(key), rowBytes(key, rows[index]))
       for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
+      // `changing` returns a row's old size, and also tells the Bloom filter that the row may exist
+      // from now on.
       const rowBytesOf = (key: Uint8Array, text: string): number =>
         this.#absentRows.changing(key, text, () => sizes.get(text) ?? 0)
       const plan = new CommitPlan({

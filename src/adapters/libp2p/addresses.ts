@@ -146,7 +146,9 @@ export function isLoopbackAddress(address: ParsedAddress): boolean {
 
 /**
  * False if the address leads beyond this machine. A malformed address leads nowhere, so it counts
- * as local. So do `/p2p-circuit` and `/webrtc`, which reach only as far as the `join` addresses do.
+ * as local. The listening addresses `/p2p-circuit` and `/webrtc` count as local too. They name no
+ * host, and work only through a relay that the peer has joined. The caller checks those `join`
+ * addresses separately.
  */
 export function isLocal(text: string): boolean {
   if (isUrl(text)) return checkUrl(text) !== undefined || isLoopbackOrigin(text)

@@ -19,8 +19,8 @@ import { lessBookkeeping } from './patches/bookkeeping.ts'
 import { patchedWebSockets } from './patches/web-sockets.ts'
 
 /**
- * `loadMembers` imports the code for WebRTC and relays. A client calls it only for a server that it
- * cannot reach by a WebSocket.
+ * `loadMembers` imports the code for WebRTC and relays. A member loads that code at its start. A
+ * client loads it only when it has to dial a server that it cannot reach by a WebSocket.
  */
 export function browserTransports(
   loadMembers: () => Promise<typeof MemberTransports>,
@@ -122,7 +122,8 @@ function networkInformation(): NetworkInformation | undefined {
  */
 function onResume(run: () => void): () => void {
   const names = ['online', 'pageshow', 'resume']
-  // Captured, because `resume` is fired at the document.
+  // The listeners use the capture phase (`true`), because `resume` is fired at the document, and
+  // does not bubble up to the window.
   for (const name of names) globalThis.addEventListener(name, run, true)
   // The event `change` also fires for each new estimate of the bandwidth, so the types are
   // compared.

@@ -3,7 +3,8 @@
  *
  * The rows last as long as the storage object. They survive its `close()` and `open()`, as a disk
  * survives a restart. Keys are sorted lazily: a write only appends its key, and the next scan
- * merges the new keys into the sorted list.
+ * merges the new keys into the sorted list. In this file, a `text` is a key as a string
+ * (`toMapKey`).
  */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type {
@@ -146,7 +147,10 @@ class SortedKeys {
     this.#removed++
   }
 
-  /** Keys from `from` (exclusive if `isBehind`) to `end`; removed ones may still be among them. */
+  /**
+   * Yields the keys from `from` up to, but not including, `end`. With `isBehind`, `from` itself is
+   * left out too. Keys that were deleted may still be among the results.
+   */
   *between(
     from: string,
     isBehind: boolean,

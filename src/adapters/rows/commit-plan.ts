@@ -5,8 +5,8 @@
  * storages on LevelDB, on IndexedDB and in memory all plan their commits here.
  *
  * A row counts as the bytes of its key and its value, which are its *accounted bytes*. Their total
- * is exact and costs no scan. It is stored by each commit in the same atomic step as the rows, and
- * the size of a row that is replaced is looked up first.
+ * is exact and costs no scan. Each commit looks up the sizes of the rows that it replaces, and
+ * stores the new total in the same atomic step as the rows.
  *
  * A full storage has a *reserve* beyond its limit, for urgent writes such as deletes. A batch's
  * `reserveShare`, from 0 to 1, says how much of that reserve it may use. Say that the storage is
@@ -80,6 +80,7 @@ export class CommitPlan {
       const after = bytesAfter(operation)
       this.changed.set(text, after)
       growth += after - before
+      // A batch is a plain array, so one of its puts carries the share for the whole batch.
       if (operation.type === 'put') reserveShare = operation.reserveShare ?? reserveShare
     }
     const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth, reserveShare) : undefined

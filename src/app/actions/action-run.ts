@@ -103,8 +103,9 @@ export class ActionRun implements Attempt {
   readonly claims: Claims
   readonly expiresAt: number
   /**
-   * True if the action is so old that a back end of release 0.3.0 may have answered it, and all
-   * records of that have expired since. Such an action is refused, because it might run twice.
+   * Release 0.3.0 could let all records of an action expire while the action was still in its
+   * inbox. This is true for an action that is old enough for that to have happened. Nobody can tell
+   * whether it has run, so it is refused.
    */
   readonly mayBeForgotten: boolean
   /** What the attempt is doing now, which is reported if it fails. */
@@ -226,7 +227,8 @@ export class ActionRun implements Attempt {
     if (retryState.applied !== undefined) return this.#releaseClaims(retryState.applied)
     if (decision.refusal !== undefined) return { ...decision, changed: [] }
     if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
-    // `isDone` says that the action was applied and answered before, and its plan was dropped.
+    // `isDone` says that the action was applied and answered before. Its *plan*, the data that
+    // `decide` hands to `apply`, has been dropped since.
     if (decision.isDone === true) return { changed: [] }
     // If the servers have a continuous backup, the decision must be in it before any effect. Say
     // that `decide` picks invoice number 17, and `apply` mails it to Ada. If the servers were then
@@ -307,9 +309,11 @@ export class ActionRun implements Attempt {
   #stepsOf(decision: Accepted): Steps {
     const { retryState, attempts } = this
     return new Steps(this.dependencies, {
-      // The steps' request ids are derived from this name. If a modified client sends an old id
-      // again, an entry may still remember the request ids of the first run, and would skip the new
-      // updates. The decision then may have a random salt, which changes them (`deciding.ts`).
+      // The steps' request ids are derived from this name. Say that a modified client sends an old
+      // id again, after its records have expired. An entry may still remember the request ids of
+      // the first run, and would skip the new updates as duplicates. So the decision on an id that
+      // is far from today's date has a random salt, which makes the request ids new
+      // (`deciding.ts`).
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
@@ -396,6 +400,7 @@ export class ActionRun implements Attempt {
   }
 }
 
+/** The action's name. A salted decision of 0.10.0 or earlier has the name only in `salted`. */
 function nameOf({ name, salted }: Accepted): string {
   return salted?.name ?? name
 }

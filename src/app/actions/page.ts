@@ -88,6 +88,8 @@ export class PageActions implements Actions {
       state: this.#live,
       isKnown: this.#isKnown,
       isSaving: this.#isSaving,
+      // A retry is a new action that replaces the refused one, and waits for earlier files
+      // (`true`).
       retry: async ({ id, name, input }) => void (await this.#add(name, input, true, id)),
       dismiss: id => this.dismiss(id)
     })
@@ -270,7 +272,9 @@ export class PageActions implements Actions {
   #withInput(action: StoredAction): StoredAction | undefined {
     const { stub, ...rest } = action
     if (stub === undefined)
-      // `lost` holds the name of an action that was queued again after a restore lost its answer.
+      // `lost` is set if a restore of the servers has lost the action's answer, and the device has
+      // queued the action again. It holds the action's name, because 0.10.0 and earlier left `name`
+      // empty in that case.
       return action.lost === undefined ? action : { ...action, name: action.lost }
     const moved = this.#answers.shown(action.id)?.moved
     return this.#seenWithInputs.get(action.id) ?? (moved && { ...rest, input: moved.input })
@@ -345,8 +349,8 @@ export class PageActions implements Actions {
    * Decides whether to remove the accepted actions now, or later together with others. Each removal
    * uploads all that is left of the inbox, so with 500 queued actions, a removal after each answer
    * would be very costly. There are two reasons to wait:
-   * - More actions are waiting than are accepted. Waiting for that to change cuts the upload for
-   *   those 500 actions to about a hundredth.
+   * - Fewer actions are accepted than are still waiting. Putting the removal off in this case
+   *   cuts the total upload for those 500 actions to about a hundredth.
    * - The accepted actions are small, and the next answer is expected soon, because the next action
    *   waits for no earlier work and no error is shown.
    */

@@ -56,8 +56,8 @@ export class Deriver implements Derivation {
   /** Runs the passes over the changes that a feed has skipped (`#missed`), one at a time. */
   readonly #missedChangesMutex = new Mutex()
   /**
-   * The checkpoint's fields other than the lists. It is set once the start has requested all its
-   * scans.
+   * The checkpoint's fields other than the lists. It is `undefined` until `#resume` has ended.
+   * Until then no checkpoint is saved, and the view does not count as idle.
    */
   #header: Omit<Checkpoint, 'lists' | 'omitted'> | undefined
   #stopped: Promise<void> | undefined
@@ -114,6 +114,8 @@ export class Deriver implements Derivation {
       'derive.sources': gauges.sources.total,
       'derive.rows': gauges.rows.total,
       'derive.omitted': gauges.omitted.total,
+      // The changes being handled, and those to be retried. An `'unconfirmed'` retry is left out:
+      // its work has succeeded with a quorum, and is only repeated once all owners answer.
       'derive.differing': this.#changePermits.held + retries.size - retries.count('unconfirmed'),
       'derive.writes': this.#reconciler.writer.writes,
       'derive.errors': lifetime.errors
@@ -165,6 +167,8 @@ export class Deriver implements Derivation {
     await lifetime.retrying(() => this.#discovery.findAll())
     if (checkpoint === undefined)
       return { layout, code, scrubbedAtMs: Math.floor(lifetime.environment.wallMs()) }
+    // A list that the checkpoint has may be gone by now. That needs a scan, as for the rows that a
+    // vanished source has left behind.
     lists.scanForVanished()
     if (checkpoint.code !== code) lists.scanAll('source', 'rebuild')
     // `code` hashes the source text of the app's function `rows`, which does not show its helpers

@@ -29,7 +29,10 @@ import { lastWritesMs, type NamesUnder } from '../members/erasing.ts'
 import { forEachConcurrently, requestsAtOnce } from '../../store/support/semaphore.ts'
 import { eraseAddresses } from './forwarding-addresses.ts'
 
-/** `eraseEntry`. Its entry point documents it, and supplies `namesUnder`, which lists the store. */
+/**
+ * Implements `eraseEntry`. The package's entry point has the documentation for users, and supplies
+ * `namesUnder`, which finds the names in the store that begin with a prefix.
+ */
 export async function eraseEntryOn(
   namesUnder: NamesUnder,
   peer: Peer,
@@ -42,6 +45,8 @@ export async function eraseEntryOn(
   // deletes as an erasure, so that they get none.
   await writingAs({ via: 'erasure' }, async () => {
     const { hadEvents } = await eraseOnce(peer, collection.list, id)
+    // A move of an entry leaves a *forwarding address* at its source. That has the entry's id,
+    // which can be personal data, so it is erased too.
     await eraseAddresses(namesUnder, peer, [collection.list, id])
     const derivedRows = async () =>
       (await deriveHooksOf(peer).rowsWithHistory?.([collection.list, id])) ?? []

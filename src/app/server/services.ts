@@ -40,7 +40,10 @@ export interface Services {
   readonly paths: { readonly sessions: string; readonly files: string }
 }
 
-/** `serving` resolves once this process serves a request, which a maintenance script never does. */
+/**
+ * Starts all services on `peer`. The promise `serving` resolves once this process serves a request.
+ * That tells the app from a maintenance script, which starts the services too, but serves nothing.
+ */
 export function startServices(
   host: ServicesHost,
   {
@@ -128,7 +131,8 @@ export function startServices(
  */
 function teamsOfFile({ url }: Request, filesAt: string): ((team: string) => boolean) | undefined {
   if (!new URL(url).pathname.startsWith(`${filesAt}/`)) return undefined
-  // A copy names its source in the query, where a slash is escaped.
+  // A request to copy a file has the source's path in its query, with the slashes escaped. They are
+  // unescaped, so that the source's team is found too.
   const path = unfolded(url.replaceAll(/%2f/gi, '/'))
   // A team's files have its id, in this encoding, in the group segment of their paths.
   return team => path.includes(segmentOf(listOf('', team), 'group'))

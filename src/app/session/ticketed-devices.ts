@@ -75,6 +75,8 @@ export class TicketedDevices {
   async endTickets(user: string): Promise<void> {
     const items = await this.#itemsOf(devicesListOf(user), majorityOf(this.#peer).read)
     const peerIds = new Set(items.map(peerIdOf))
+    // An unlisted device's ticket lasts at most `unlistedLifetimeMs`. After twice that time, it is
+    // taken to have expired, and is not revoked.
     for (const [peerId, signedMs] of this.#unlistedOf(user))
       if (signedMs + 2 * unlistedLifetimeMs > Date.now()) peerIds.add(peerId)
     const options = { lifetimeMs: this.#lifetimeMs }
@@ -107,7 +109,10 @@ export class TicketedDevices {
     }
   }
 
-  /** The user's unlisted devices. Each is remembered for as long as its item would have lasted. */
+  /**
+   * The user's unlisted devices. Each counts towards her limit of devices, so it is remembered for
+   * as long as its item would have lasted, although its ticket ends sooner.
+   */
   #unlistedOf(user: string): Map<string, number> {
     const devices = this.#unlisted.get(user) ?? new Map<string, number>()
     for (const [peerId, signedMs] of devices)

@@ -13,7 +13,8 @@ import type { TeamInviteOptions } from '../members/types.ts'
 /**
  * The input of the action `@teams`, which a page sends to change a team. `found` creates the team.
  * `invite` opens an invitation, `withdraw` cancels one, and `join` accepts one. In those three,
- * `id` is the invitation's id.
+ * `id` is the invitation's id. The `signature` of a `join` proves that the user has the
+ * invitation's secret, without revealing it.
  */
 export type Input = { readonly team: string } & (
   | { readonly type: 'found' | 'rename'; readonly name: string }

@@ -19,6 +19,7 @@ import {
  * from the earlier albums for each statement.
  */
 const attemptsMax = 1000
+/** How often the relay may refuse a statement because the album's version has changed meanwhile. */
 const conflictsMax = 8
 
 type StatedAlbum = Pick<Album, 'state' | 'declare'>
@@ -63,6 +64,7 @@ export async function syncAlbum(
       signal
     )
     if (answer === 'conflict') conflicts += 1
+    // `isUnfinished` says that the relay has done only a part of the work, so the loop goes on.
     else if (answer.isUnfinished !== true) return answer.missing
   }
   throw busyError()

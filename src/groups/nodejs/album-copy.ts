@@ -44,8 +44,9 @@ import { PacedUpload } from '../files/paced-upload.ts'
 import { albumsOf } from '../files/sweeper.ts'
 
 /**
- * The shortest pause between two syncs. A file is uploaded after its entry is written, so syncs are
- * frequent after a change, and then back off.
+ * The bounds of the pause between two syncs. A member uploads a file only after she has written its
+ * entry, so the first sync after a change may miss the file. The pause is therefore short after a
+ * change, and grows while nothing changes.
  */
 const syncBackoff = { firstMs: 3000, longestMs: 600_000 } as const
 const graceMs = 30 * 86_400_000
@@ -77,7 +78,8 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
   // An abort of this controller ends the pause between two syncs. Each sync makes a new controller.
   let changed = new AbortController()
   peer.addEventListener('key:changed', () => changed.abort(), { signal })
-  // A relay that was away may have come back empty.
+  // The pause also ends when the mailbox is no longer synced, as when its relay goes away. That
+  // relay may come back empty, and then needs the files again.
   const unsubscribe = peer
     .group()
     .subscribe(({ mailbox }) => mailbox !== 'synced' && changed.abort())
@@ -86,6 +88,8 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
   let lastFailure = ''
   let quietRounds = 0
   while (!signal.aborted) {
+    // A sync waits until the mailbox is synced, or is `'full'`, which means that it has reached a
+    // quota of the relay.
     await until(peer.group(), ({ mailbox }) => mailbox === 'synced' || mailbox === 'full', signal)
     changed = new AbortController()
     await copy.sync(signal).then(

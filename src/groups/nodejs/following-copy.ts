@@ -96,8 +96,8 @@ export async function followingCopy({
       // `StandaloneDevice` takes this field from the options of the link under which the storage
       // was made, so the subfolder stays the same when the link changes.
       storage: join(folder, invite.cluster),
-      // The owner learns of this copy by its entry in the list of people, which she reads from the
-      // mailbox.
+      // The group's owner learns of this copy by reading its entry in the list of people from the
+      // mailbox. So the copy must write to the mailbox, whatever `peerOptions` says.
       mailbox: true
     })
   })

@@ -37,6 +37,7 @@ const afterReset = createAuthMiddleware(async ({ context }) => {
   const user = resetUsers.get(context)
   if (user === undefined || isAPIError(context.returned)) return
   await revokeEarlierAccess(context, 'id', user)
+  // The link of this reset came by mail, so its use confirms the user's address.
   await context.internalAdapter.updateUser(user, { emailVerified: true })
 })
 
@@ -118,8 +119,9 @@ const beforeDeletion = createAuthMiddleware(async request => {
 })
 
 /**
- * If Better Auth cannot read the session, it still clears the cookie and reports success. The login
- * would stay valid, and without its cookie the page could not try again.
+ * Makes a sign-out fail if its session cannot be read. Better Auth would clear the cookie and
+ * report success all the same. The login would then stay valid, and without its cookie the page
+ * could not try again.
  */
 const beforeSignOut = createAuthMiddleware(async request => {
   const { authCookies, secret, internalAdapter } = request.context

@@ -123,8 +123,9 @@ export class DynameshLevel<Key = string, Value = string> extends AbstractLevel<
   }
 
   /**
-   * Throws at once if any operation is bad. Writes only the last one of each key, and begins none
-   * after a failure.
+   * Checks all operations first, so a bad key or value throws before anything is written. Of
+   * several operations on one key, only the last is written. Once a write has failed, the writes
+   * that are still queued are skipped.
    */
   #writeAll(operations: readonly Operation[]): Promise<void> {
     const checked = operations.map(operation => ({

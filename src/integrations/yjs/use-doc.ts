@@ -52,7 +52,10 @@ export interface OpenDoc {
   readonly error: StoreError | undefined
 }
 
-/** A test of `doc`, `awareness` or `isLoaded` tells the compiler that the first two are there. */
+/**
+ * Lets the compiler narrow the result. Once a caller has checked `doc`, `awareness` or `isLoaded`,
+ * it knows that both `doc` and `awareness` are defined.
+ */
 type DocOrNone =
   | { readonly doc: Doc; readonly awareness: Awareness }
   | { readonly doc: undefined; readonly awareness: undefined; readonly isLoaded: false }

@@ -130,6 +130,7 @@ export class GossipMesh {
   #markSeen(gossiper: Gossiper, message: Message): boolean {
     const now = this.#time.nowMs
     if ((gossiper.seenUntilMs.get(message.name) ?? 0) > now) return false
+    // Deleting first moves the id to the end of the map. `#forget` relies on that order.
     gossiper.seenUntilMs.delete(message.name)
     gossiper.seenUntilMs.set(message.name, Math.ceil(now) + SEEN_MS)
     gossiper.recent[0]?.push(message)
@@ -220,6 +221,7 @@ export class GossipMesh {
     }
   }
 
+  /** Counts a control message that carries this many message ids. */
   #control(names: number): void {
     this.statistics.control += 1
     this.statistics.controlBytes += BYTES.envelope + names * BYTES.name

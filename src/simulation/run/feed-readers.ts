@@ -1,8 +1,9 @@
 /**
- * A workload of the simulator that checks change feeds. Each *back end* here is a simulated reader,
- * which keeps a copy of a list by following its feed, through one peer after the other. It crashes
- * between handling a page and saving its cursor, and may then stay away for longer than tombstones
- * are kept. Whatever happens, it must end with what the owners hold.
+ * A workload of the simulator that checks change feeds. A *back end*, or *reader*, here stands for
+ * an app's server that keeps a copy of a list by following its feed. Each time it connects, it
+ * picks a running peer at random. It crashes between handling a page and saving its cursor, and may
+ * then stay away for longer than tombstones are kept. Whatever happens, it must end with what the
+ * owners hold.
  *
  * There are two back ends. One follows the *busy list*, which the simulated clients write. The
  * other follows a *quiet list*, which this class writes itself. In a run without a busy list, both
@@ -31,7 +32,11 @@ import type { RunProfile } from './run-profile.ts'
 import { list as busyList } from './workload.ts'
 
 const quietList = 'fed'
-/** Items of the quiet list that are written again and again. */
+/**
+ * The number of items of the quiet list that are written again and again (`lasting-*`). The list's
+ * other items are short-lived (`passing-*`): each is written once, and deleted if a back end
+ * crashes on a page that has it.
+ */
 const lastingItems = 2
 /** The quiet list gets one write for so many calls of the clients. */
 const callsPerWrite = 12

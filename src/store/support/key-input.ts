@@ -24,7 +24,10 @@ export function keyBytes(key: unknown): Uint8Array {
   return partBytes(itemKey(partBytes(parts[0]), partBytes(parts[1])))
 }
 
-/** The elements of an array; `undefined` for any other value, or if reading it throws. */
+/**
+ * The first three elements of an array, which is enough to tell that it has more than two. Returns
+ * `undefined` for any other value, or if reading it throws.
+ */
 function partsGiven(key: unknown): readonly unknown[] | undefined {
   try {
     return Array.isArray(key) ? key.slice(0, 3) : undefined
@@ -151,6 +154,7 @@ function getterOf(name: PropertyKey): (this: unknown) => unknown {
 
 /** True for a view whose buffer was transferred, or shrunk below the view. */
 function isDetached(view: Uint8Array): boolean {
+  // Such a view has the length 0, like an empty one. The difference is that copying it throws.
   if (lengthOf.call(view) !== 0) return false
   try {
     return new Uint8Array(view).length !== 0

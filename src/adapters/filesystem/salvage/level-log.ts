@@ -42,7 +42,8 @@ export function readRun(bytes: Buffer, from: number): Run {
     at += padding(at)
     const next = recordEnd(bytes, at)
     const isInBounds = next <= bytes.length && next - at <= bytesLeftInBlock(at)
-    // A record must begin a body exactly if no body is unfinished.
+    // While a body is unfinished, the next record must continue it. Otherwise it must begin a new
+    // one.
     const isInSequence = isBeginning(bytes, at) === (parts.length === 0)
     if (!isInBounds || !isInSequence || !isIntact(bytes, at, next)) break
     parts.push(bytes.subarray(at + HEADER_BYTES, next))
@@ -116,7 +117,11 @@ export function writeLog(commits: readonly Buffer[]): Buffer {
   return Buffer.concat(records)
 }
 
-/** Masks a `crc32c` result as LevelDB stores it. */
+/**
+ * Turns a `crc32c` result into the checksum that LevelDB stores. `crc32c` leaves the CRC's two
+ * complements to its caller: the first is the initial value `~0`, and the last is `~crc` here. The
+ * rotation and the constant are LevelDB's *mask*.
+ */
 export function masked(crc: number): number {
   return (((~crc >>> 15) | (~crc << 17)) + 0xa282_ead8) >>> 0
 }

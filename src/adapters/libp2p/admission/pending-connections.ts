@@ -56,8 +56,9 @@ interface Slot {
   /** The network whose limit this connection counts against. */
   host: string
   /**
-   * The network of the client behind `host`, from the part of `X-Forwarded-For` that nobody vouches
-   * for. It only decides the order among the connections of one `host`.
+   * The network of the client behind `host`, if `host` is a proxy. It comes from the header
+   * `X-Forwarded-For`, and may be a lie. So it only decides the order among the connections of one
+   * `host`.
    */
   client: string
   /** Its remote address and port. */
@@ -80,7 +81,7 @@ export class PendingConnections {
   readonly #hosts = new Map<string, Set<Slot>>()
   readonly #clock: Clock
   readonly #handshakes: HandshakeLimiter
-  /** Addresses that members came from. */
+  /** The familiar addresses: those from which an admitted peer has come. */
   readonly #familiar = new RecentMap<string, true>(familiarHostsMax)
   #count = 0
 
@@ -180,8 +181,10 @@ export class PendingConnections {
    */
   #queueHandshake(slot: Slot, listen: () => void, forwarded: Forwarded | undefined): void {
     const isTrusted = forwarded?.isTrusted === true
-    // `forwarded.address` is the client as the proxy has seen it, and `claim` is the header's entry
-    // before that. `client` gets the first address that no trusted proxy vouches for.
+    // Each proxy appends the address that it has seen to the header. `forwarded.address` is what
+    // our proxy has seen, and `forwarded.claim` is the entry before it. If our proxy is trusted,
+    // `address` becomes the `host` below, and `claim` tells the clients behind that host apart.
+    // Otherwise the proxy itself stays the `host`, and `address` tells its clients apart.
     slot.client = networkOf((isTrusted ? forwarded.claim : forwarded?.address) ?? '')
     // Behind a trusted proxy, the slot moves to the address of the client.
     if (isTrusted && this.#remove(slot)) {

@@ -34,8 +34,8 @@ export async function readValue(invocation: Invocation, terminal: Terminal): Pro
     'standard input',
     collect(terminal.stdin, 'Standard input')
   )
-  // Scripts and services often have an empty standard input. Their authors may have forgotten the
-  // value.
+  // A script that forgets to give the value often has an empty standard input, and would store an
+  // empty value unnoticed. So a note is printed, unless `-` has asked for standard input.
   if (file === undefined && value.length === 0)
     terminal.note(
       '(standard input is empty, so the value is empty; another is given by --value TEXT or a FILE)'

@@ -168,8 +168,9 @@ export class Demo {
   }
 
   /**
-   * The first peer of a new demo starts alone, for the others to join by; with identities known
-   * from before, all start at once.
+   * A server's address includes its peer id, which is known only once it has run. So in a new demo
+   * the first server starts alone, and the others then join by its address. In later runs all start
+   * at once.
    */
   async #startEdges(): Promise<void> {
     const [first, ...others] = this.edges
@@ -189,7 +190,8 @@ export class Demo {
       secret: this.#secret,
       peers: this.edges.map(({ plan: { name, peerId } }) => ({ name, peerId }))
     }
-    // A tab reads this once, so it must not start before all servers have their ids and addresses.
+    // A tab keeps the first usable configuration that it gets, so that must have the ids and
+    // addresses of all servers. An empty `join` without `relays` makes the tab wait and ask again.
     if (!this.#isReady) return { ...config, join: [] }
     return {
       ...config,
@@ -209,8 +211,8 @@ function joinAddress({ port, peerId }: EdgePlan): readonly string[] {
 }
 
 /**
- * Throws if a demo runs on the folder. Every server is asked, because a visitor may have stopped
- * all but one.
+ * Throws if a demo runs on the folder. Every server is asked, because the demo's page has switches
+ * that may have stopped all servers but one.
  */
 async function refuseIfRunning(folder: string, signal: AbortSignal): Promise<void> {
   const names = new Set(['edge-1', ...(await readLayout(folder)).keys()])

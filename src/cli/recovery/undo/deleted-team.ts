@@ -90,9 +90,9 @@ export async function returningTeam(
       'ERR_NOT_FOUND',
       'All members of this team are erased, so it stays deleted. Nothing was changed.'
     )
-  // A member whose account has been erased comes back too, together with a request (an *order*) for
-  // a back end to erase her again. Only a back end knows the roles, and so who succeeds her if she
-  // was the admin. She stays locked out meanwhile.
+  // A member whose account has been erased comes back too, together with a request for a back end
+  // to erase her again. Such a request is an *order* of the type `'sweep'`. Only a back end knows
+  // the roles, and so who succeeds her if she was the admin. She stays locked out meanwhile.
   const orders = await read(
     erasedMembers.map(user => keyBytes([ordersList, `${hashOf(user)}:${team}`]))
   )
@@ -108,6 +108,7 @@ export async function returningTeam(
   )
   const inAllTeams = await read([keyBytes([allTeamsListName, team])])
   const memberRoles = members.map(({ user, role }) => ({ user, role }))
+  // The new version is above that of every row that it overwrites, and at least the present time.
   const version = [...aboutRow, ...inAllTeams, ...inTeamList, ...inUserLists].reduce(
     (highest, { siblings }) => Math.max(highest, (newestRowOf(siblings)?.version ?? 0) + 1),
     Date.now()

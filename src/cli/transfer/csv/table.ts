@@ -2,10 +2,12 @@
  * Writes the records of an export as a CSV table. Its columns are known only after the last entry,
  * so the rows wait in a temporary file.
  *
- * An entry that is an object gets a column for each of its fields. `ownColumns` names the other
- * columns, which the export adds: the entry's list, id, expiry, conflicts and schema issues, and
- * `value`, which holds a whole entry that cannot be split into columns. `rules.fieldOf(list)`
- * describes the entries of a list by the app's model, as a `Field` whose `fallback` is its default.
+ * An entry that is an object gets a column for each of its fields. The export adds columns of its
+ * own (`ownColumns`) for an entry's list, id, expiry, conflicts and schema issues. An entry that
+ * cannot be split into fields goes whole into one more such column, `value`.
+ *
+ * `rules.fieldOf(list)` returns what the app's model says about the entries of a list, as a
+ * `Field`. A field's `fallback` is its default value.
  */
 import { open } from 'node:fs/promises'
 import { csvLines } from '../../../app/csv/write.ts'
@@ -106,7 +108,11 @@ export class Table {
     yield csvLines(rows, this.#choices)
   }
 
-  /** Plain JSON may have any names. An entry with odd ones, or too many, goes into one cell. */
+  /**
+   * True if these fields of an entry can each have a column. An entry without a schema may have any
+   * number of fields, with any names. If there are too many, or a name is unfit for a column or is
+   * taken by `ownColumns`, the whole entry goes into one cell.
+   */
   #canAddColumns(names: readonly string[]): boolean {
     const added = names.filter(name => !this.#columns.has(name))
     return (

@@ -26,8 +26,8 @@ import { emptyVector, joinVectors, vectorOf } from './version-vector.ts'
 /** A set of write events in its canonical form. */
 export interface CausalContext {
   /**
-   * Every actor's events from 1 up to a counter, in ascending order of actors. Each actor of a
-   * loose dot is in it, too.
+   * Every actor's events from 1 up to a counter, in ascending order of actors. The actor of a loose
+   * dot always has an entry here, with the counter 0 if its first event is missing.
    */
   readonly vector: VersionVector
   /**
@@ -156,6 +156,7 @@ export function truncated(
   const kept = new Map(vector)
   if (vector.size > actorsMax)
     for (const [actor] of [...vector].sort(byStamp).slice(actorsMax)) kept.delete(actor)
+  // Of the loose dots whose actors stay, those with the highest counters are kept.
   const keptLoose = loose
     .filter(({ actor }) => kept.has(actor))
     .sort((a, b) => b.counter - a.counter)

@@ -53,8 +53,12 @@ export function withoutOverdue<Value extends ValueSize>(
 /**
  * True if the unexpired value `live` keeps the expired value `due` visible. It does so if both are
  * versions of the same thing, such as one cart. It does not if `live` was created anew, either
- * after `due` had expired, or after `due` was deleted. Such a delete shows in the marker of `live`,
- * which then has both a higher generation and a later creation time than that of `due`.
+ * after `due` had expired, or after `due` was deleted.
+ *
+ * The markers show such a delete. A writer who edits a value passes its marker on, but a writer who
+ * finds the key deleted makes a new marker, with the next generation and the present time. So
+ * `live` counts as created after a delete if both its generation and its creation time are higher
+ * than those of `due`.
  */
 function renews(live: Sibling, due: Sibling): boolean {
   const { generation, createdMs } = beginningOf(live)

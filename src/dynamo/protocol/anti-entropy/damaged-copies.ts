@@ -1,6 +1,7 @@
 /**
  * Repairs corrupt rows of a member's replica: copies, index rows and hints. `damaged-rows.ts`
- * collects the reports, and repairs the rows that a client has too.
+ * collects the reports of damage, and passes those about a replica on to this class. It repairs the
+ * other kinds of rows itself, since a client, which has no replica, has them too.
  *
  * A *copy* is the record of one key. Its *index row* has its hash for the Merkle tree, and a *hint*
  * says that it must go to another peer. The first byte of a storage key tells the kind of row. A
@@ -115,6 +116,7 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
         owners.includes(routing.self) || hints.holds(key)
           ? []
           : hints.store(owners, key, row.record)
+      // The damaged row is deleted first, so the operations after it can write that row anew.
       const copy: BatchOperation = { type: 'put', key: rowKey(key), value: encodeRow(row) }
       return {
         row,

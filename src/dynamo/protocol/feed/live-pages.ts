@@ -63,8 +63,10 @@ interface LiveList {
   version: number
   sentVersion: number
   /**
-   * The token bucket, as a time: each page moves it `pageEveryMs` ahead, and at least to the
-   * present. The next page may go once this is less than `earlyPagesMax` intervals ahead.
+   * The state of the token bucket, stored as a time. Each page that is sent adds `pageEveryMs` to
+   * this time, or moves it to the present if that is later. So the further it lies in the future,
+   * the more tokens are used up. The next page waits until it is at most `earlyPagesMax - 1` such
+   * intervals ahead.
    */
   bucketMs: number
 }

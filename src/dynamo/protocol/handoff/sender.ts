@@ -36,8 +36,9 @@ import { listDensely, type MissingRange } from './dense-listing.ts'
 
 const senderMs = {
   /**
-   * Delay of a comparison, so that all senders start together. Peers often join in groups, so a
-   * joining target waits longer.
+   * How long an owed partition waits before it is compared. That gives the other senders of the
+   * same target time to start too. The delay is longer for a target that is joining, because peers
+   * often join several at a time.
    */
   delay: 20,
   delayJoining: 100,
@@ -60,8 +61,9 @@ const senderMs = {
 /** Ranges of the index that are read at the same time. */
 const scansMax = 16
 /**
- * A full replica sorts up to `keysMax` keys before it sends them. From `denseRangesMin` ranges on,
- * one scan over all ranges and their gaps is cheaper than a scan for each range.
+ * In a cluster of full replicas, the sender sorts up to `keysMax` keys before it sends them
+ * (`#listInKeyOrder`). With `denseRangesMin` or more ranges to list, it makes one scan over all of
+ * them, and over the rows in between. That is cheaper than a scan for each range.
  */
 const inKeyOrder = { keysMax: 65_536, denseRangesMin: 256 } as const
 /**
@@ -172,7 +174,10 @@ class Handover extends Machine<SenderDependencies> {
 
   /**
    * Queues subtrees for listing. Adjacent ranges are merged, because starting a scan costs as much
-   * as reading dozens of rows. `isVersion` means that the target has the key in another version.
+   * as reading dozens of rows.
+   *
+   * `isVersion` is true if the target has the key in another version, and false if it lacks the
+   * key. The delivery treats the two cases differently, so their ranges are never merged.
    */
   add(differences: readonly Omit<Difference, 'sum'>[]): void {
     const ranges = differences.map(({ depth, prefix, isVersion }) => ({

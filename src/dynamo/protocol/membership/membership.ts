@@ -98,7 +98,12 @@ export interface MembershipOptions {
   readonly view: MembershipView
   /** Absence after which a member that is not durable is evicted. */
   readonly evictAfterMs: number
-  /** See `settling.ts`. @default the peer owns at once */
+  /**
+   * The probation of a new device, which owns nothing until it has been connected for `settleMs`,
+   * and then gets `weight` (`settling.ts`).
+   *
+   * @default the peer owns at once
+   */
   readonly settling?: { readonly weight: number; readonly settleMs: number }
   /** Decodes a gossiped record. Simulated peers share the results. @default `decodeMember` */
   readonly recordOf?: (bytes: Uint8Array) => MemberRecord
@@ -268,7 +273,10 @@ export class Membership extends Machine<MembershipDependencies> {
     this.#publishOwnRecord()
   }
 
-  /** See `handoff/placement-change.ts`. */
+  /**
+   * Publishes a new weight and zone. `former` has the old ones for as long as copies are still
+   * moving to their new owners (`../handoff/placement-change.ts`).
+   */
   setPlacement({ weight, zone }: Placement, former: Placement | undefined): void {
     this.#own = { ...this.#own, weight, zone, former }
     this.#publishOwnRecord()
@@ -369,10 +377,10 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   #onViewsEqual(from: PeerId): void {
-    // A sender that is not in this view, although the views are equal, is a transient client. It
-    // waits for a digest from this peer to end its first exchange. The one that it was sent on
-    // connecting may be lost, and the periodic exchanges never pick a transient client. So this
-    // peer sends its digest back.
+    // A sender that is not in this view, although the views are equal, is a transient client. That
+    // client's first exchange ends only when it gets a digest from this peer. This peer has sent
+    // one when they connected, but that may have been lost, and the periodic exchanges never pick a
+    // transient client. So this peer sends its digest again.
     const isSelfMember = this.shared === this.#view
     if (isSelfMember && this.#view.get(from) === undefined) this.compare(from)
     // If one of the two peers has left the cluster, the equal views prove that the other knows so.
@@ -531,13 +539,14 @@ export class Membership extends Machine<MembershipDependencies> {
    * storage has forgotten, as after a restore from a backup. An evicted peer has missed writes to
    * its partitions, so it joins again.
    *
-   * The new incarnation starts at this run's first sequence number, and not at 0. The reason is
-   * that others may get the refutation before it is durable here. After a crash, the next run may
-   * then refute again with the same incarnation. Each run has higher sequence numbers than the
-   * last, so the two different records still get different versions.
+   * Say that Ben evicts Ada in her incarnation 3 while her laptop sleeps. She wakes, gets that
+   * record, and publishes incarnation 4, which replaces the eviction in every view.
    *
-   * Ben evicts Ada in her incarnation 3 while her laptop sleeps. She wakes, gets that record, and
-   * publishes incarnation 4, which replaces the eviction in every view.
+   * Her sequence number goes back to the first of this run, and not to 0. Suppose that others get
+   * her refutation, and she crashes before it is durable. Her next run refutes the same eviction,
+   * again with incarnation 4. If both records had the sequence number 0, two different records
+   * would have one version. Each run has higher sequence numbers than the last, which prevents
+   * that.
    */
   #refute(record: MemberRecord): void {
     // If this peer has signed the record itself, its storage has forgotten a run.

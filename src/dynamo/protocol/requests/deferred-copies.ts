@@ -52,8 +52,8 @@ export class DeferredCopies extends Machine<{
   readonly logs: { countAwaited(key: Uint8Array): boolean }
 }> {
   /**
-   * For each peer that got a deferred copy a moment ago, the copies that wait. They belong to open
-   * puts, which are bounded.
+   * For each peer that got a deferred copy a moment ago, the copies that wait. This needs no limit
+   * of its own, because each copy belongs to an open put, and the number of open puts is limited.
    */
   readonly #batches = new InFlightMap<PeerId, Batch>()
 

@@ -16,7 +16,10 @@ import { Machine, Timer, type Io } from '../machine/io.ts'
 import { waits } from '../partition/routing.ts'
 import { patienceMsMin, type CoordinatorHealth } from './coordinator-health.ts'
 
-/** A larger value takes its time on the link, and a second copy would only compete with it. */
+/**
+ * A put with a larger value is not hedged. Its upload takes time anyway, and a second upload would
+ * only compete with the first for the link.
+ */
 export const hedgedBytesMax = 8192
 
 /**
@@ -104,9 +107,9 @@ export class HedgeTimer extends Machine<HedgeTimerDependencies> {
     const waitedMs = this.nowMs - this.#sinceMs
     if (this.#state !== 'late') {
       // The patience is computed from the times of other puts, so it may have changed since the
-      // last check. A new caller has none until its first answer, and assumes `waits.replyMs`. The
-      // next check comes at twice the time waited so far at the latest, to notice a shorter
-      // patience.
+      // last check. A peer that has had no answer yet has no patience, and uses `waits.replyMs`
+      // instead. The patience may also shrink during the wait. To notice that, the pause until the
+      // next check is never longer than the time waited so far.
       const leftMs = (health.patienceMs(this.#owners) ?? waits.replyMs) - waitedMs
       if (leftMs >= 1) return this.#checkAfter(Math.min(leftMs, waitedMs))
       // If this timer fired late, this peer itself was busy, and the answer may be waiting unread

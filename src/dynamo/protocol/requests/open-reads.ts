@@ -61,8 +61,8 @@ export class OpenReads extends Machine<ReadDependencies> {
   }
 
   /**
-   * Called by a coordinator when it has the outcome. It goes on listening for late replies until it
-   * calls `ended`.
+   * Called by a coordinator when it has the outcome. The read stays in this table, and listens for
+   * late replies, until that coordinator calls `ended`.
    */
   answered(call: number, outcome: CallOutcome): void {
     const done = this.#internal.get(call)

@@ -138,8 +138,9 @@ class BrowserFiles implements FeatureHooks {
     },
     add: async (peer, files, values) => {
       const isReferredTo = referenceTest(values)
-      // All these files count as unsent (`true`). So all are added if some value cannot be searched
-      // for references, as when it is encrypted.
+      // A file is added if one of the values refers to it. An encrypted value cannot be searched,
+      // and is assumed to refer to every unsent file. The argument `true` says that a file is
+      // unsent, so with such a value all files are added.
       for (const [name, blob] of files)
         if (isReferredTo(name, true)) await this.#running.get(peer)?.addEncrypted(name, blob)
     },
@@ -156,7 +157,8 @@ class BrowserFiles implements FeatureHooks {
     this.#settings = settings
     this.#dependencies = dependencies
     // On a full disk, the cached files of all groups are evicted to make space for this page's
-    // writes. A storage that a group is leaving counts too, since leaving it takes space.
+    // writes. That includes a group's old storages, which have yet to be merged into its main one,
+    // since the merge needs space too.
     giveWayAtFullDisk(dependencies.records.name, async () =>
       (await dependencies.records.read())
         .flatMap(record => [storageLinkOf(record), ...storagesToMerge(record)])
@@ -175,9 +177,10 @@ class BrowserFiles implements FeatureHooks {
     await deleteMemory(this.#memoryOf(old))
     await this.#change(record, latest => ({
       // The current album must also take over the files in the album of `old`, so `old` must be in
-      // `earlierLinks`. For a member who can write, `withLeftLinks` puts it there. But that method
-      // finds only the earlier links of a storage that is still in use, and a viewer's storage is
-      // deleted at each new link. So a read-only `old` is added here.
+      // `earlierLinks`. For a link that can write, `withLeftLinks` puts it there: the device keeps
+      // its storage across a change of the link, and that storage lists the links that it has left.
+      // A viewer's storage is not kept, so no such list has a read-only link. A read-only `old` is
+      // therefore added here.
       ...(isReadOnly(old) && withEarlierLinks(latest, [old])),
       ...(hasUnsent && { hasUnsentFiles: true })
     }))

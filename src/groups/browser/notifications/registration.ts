@@ -44,6 +44,7 @@ export function personIdsOf({ membership }: GroupRecord): readonly string[] {
 export function registered(entry: Entry, target: Target, wallMs: number): Entry {
   const { keys, cluster, relays, scope, subscription } = target
   const device = pseudonymOf(keys, entry.device)
+  // In an app without the option `people`, the device's id stands in for the person's.
   const person = pseudonymOf(keys, target.personIds[0] ?? entry.device)
   const digest = toHex(sha256(utf8(JSON.stringify([keys.id, relays, scope, person, subscription]))))
   if (entry.registration?.digest === digest) return entry
@@ -71,8 +72,9 @@ export function registered(entry: Entry, target: Target, wallMs: number): Entry 
 }
 
 /**
- * Returns the entry without its registration, and without the key that the service worker reads. A
- * withdrawal is queued for each relay that is not in `except`.
+ * Returns the entry without its registration, and without `reader`, which has the key by which the
+ * service worker decrypts notifications. A withdrawal is queued for each relay that is not in
+ * `except`.
  */
 export function withdrawn(entry: Entry, wallMs: number, except: readonly string[] = []): Entry {
   if (entry.registration === undefined) return entry

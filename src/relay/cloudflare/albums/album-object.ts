@@ -4,9 +4,9 @@
  * the quotas of all albums.
  *
  * It is separate from the object of the group's mailbox, which holds the edits, for two reasons. A
- * large transfer must not delay an edit. And when the group gets a new link, the new album does not
- * copy the files, but reads them from this one, its *neighbour*. So they must outlast the old
- * mailbox.
+ * large transfer must not delay an edit. And the files must outlast the mailbox: when the group
+ * gets a new link, the new link's album does not copy the files, but goes on reading them from the
+ * old album, which it calls its *neighbour*.
  */
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
@@ -42,6 +42,9 @@ export class AlbumObject {
   readonly #bucket: SqlBucket
   readonly #routes: FileRoutes
   #album: Promise<Album> | undefined
+  /**
+   * The number of requests that are using the album. `alarm` drops no storage while there is one.
+   */
   #users = 0
 
   constructor({ storage }: ObjectState, bindings: Bindings, context: RelayContext) {

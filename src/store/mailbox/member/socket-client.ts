@@ -1,11 +1,13 @@
 /**
  * One WebSocket from a member to a *mailbox*, the log of her group's data at a relay, whose files
- * are *segments*. This class matches answers to requests, and closes when the relay falls silent. A
- * false alarm is cheap, because each request can be repeated by HTTP or on the next socket.
+ * are *segments*. This class matches answers to requests, and closes when the relay falls silent.
+ * Closing a socket that was only slow costs little, because each request can be repeated by HTTP or
+ * on the next socket.
  *
- * It also remembers the name of the mailbox's newest segment, the *head*. The relay promises to
- * announce a new head before it answers a later ping. So if the head is still the same when the
- * pong arrives, nothing had changed, and the member need not ask for the *listing* of all segments.
+ * It also remembers the name of the mailbox's newest segment, the *head*. A *heartbeat* is a ping
+ * and its pong. The relay promises to announce a new head before it answers a later ping. So if the
+ * head is still the same when the pong arrives, nothing had changed, and the member need not ask
+ * for the *listing* of all segments.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { MailboxSocket, RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'

@@ -15,9 +15,9 @@
  * the *mirror*. The stream consists of *patches* of changed and removed items. A change may take
  * several patches, and the last of them has a `view`, which is the state of the whole range.
  *
- * A view has a `mark`. To learn when the mirror has caught up with its writes, the tab sends the
- * peer a number. The view that comes back with that number as its `mark` has all writes that were
- * answered before. So a new mark means that the tab may have written something.
+ * A view has a number, its `mark`, which serves as a barrier. After its own writes, the tab sends
+ * the peer a new number. The view that comes back with that number as its `mark` includes those
+ * writes. So when the mark changes, `Hydration` must assume that the tab has written something.
  *
  * An item's *name* is its id as a string. The *span* is the range of names that the server has
  * read. A `RenderedWrite` is a sibling as a tuple: its dot, request id, time, expiry and bytes.
@@ -229,10 +229,10 @@ class Hydration implements FirstRows {
    * True if the rendered rows are no longer needed. That is so once an owner has answered, and does
    * not lag behind them.
    *
-   * It is also so without such an answer, if the rows are from a cached page (`#isOld`), and the
-   * device is offline with a copy of the whole range. `view.isEditable` stands for "offline" here:
-   * that flag is set if a view is current or the device is offline, and this view is not from the
-   * owners.
+   * They are also not needed if they are from a cached page (`#isOld`), and the device is offline
+   * with a copy of the whole range. A view has no flag for "offline", but `view.isEditable` tells
+   * it. That flag is set in two cases: the owners have answered, or the device is offline. For a
+   * view that is not from the owners, only the second case is left.
    */
   async #givesWayTo(view: RangeState, signal: AbortSignal): Promise<boolean> {
     return view.from === 'owners'
@@ -243,9 +243,11 @@ class Hydration implements FirstRows {
   /**
    * True if the owner that has sent the list lags behind the rendered rows. A list comes from only
    * one owner. Where its items differ from the merged rows, that owner has either missed a write,
-   * or has a newer one. A quorum read of those items tells which: the owner lags if the read
-   * differs from its items too. That read's answer also reaches the watch, which then sends another
-   * patch.
+   * or has a newer one. A quorum read of those items tells which: the owner lags if the quorum's
+   * answer differs from the owner's items too.
+   *
+   * The rendered rows then stay for the moment. The quorum's answer also reaches the watch, which
+   * sends another patch, and this check is made again.
    */
   async #isOwnerBehind({ next }: RangeState, signal: AbortSignal): Promise<boolean> {
     const names = this.#names.filter(

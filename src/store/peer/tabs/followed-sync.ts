@@ -19,7 +19,8 @@ export class FollowedSync {
   /** Each is called when a state may have changed. */
   readonly listeners = new Set<() => void>()
   /**
-   * The scopes of this tab's open writes, and of its failures that the leader has not recorded yet.
+   * The states that this tab reports by itself. `saving` counts its unanswered writes in each
+   * scope. `refused` counts its failed writes, each until the leader has recorded that failure.
    */
   readonly #own = { saving: new Counts<string>(), refused: new Counts<string>() }
   /**
@@ -33,7 +34,8 @@ export class FollowedSync {
     | undefined
 
   /**
-   * Follows one leader, until the signal aborts. Its states stay until the next leader sends some.
+   * Follows one leader, until the signal aborts. That leader's last report stays in use until the
+   * next leader sends one.
    */
   follow(calls: OpenCalls, signal: AbortSignal): Promise<void> {
     for (const count of this.#begunAsLeader) count()

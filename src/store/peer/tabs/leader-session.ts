@@ -108,12 +108,14 @@ export class LeaderSession {
   async #serve(call: number, name: CallName, input: readonly unknown[]): Promise<unknown> {
     const controller = new AbortController()
     const { signal } = controller
-    // Frequent calls and events skip the copy of the state, which would cost too much.
+    // The follower usually gets a fresh copy of the peer's state before each answer. That would
+    // cost too much for *frequent* calls and events, such as a `put`, so they go without it.
     const isFrequent =
       name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
     // The running call uses `back` to send the follower a question, and to wait for the answer.
     const back = async (asked: unknown): Promise<unknown> => {
-      // A listener may call `members()`, and must see what the event announced.
+      // The state goes before the question. Say that the question is the event that Ben has joined.
+      // The follower's listener may call `members()`, and must find Ben there.
       if (!isFrequent) await this.#sendStateCopy()
       if (signal.aborted || this.#isClosed) throw new CallerGone()
       const question = name === 'watchList' ? forAnotherTab(asked as RangePatch) : asked

@@ -52,15 +52,19 @@ export interface Term {
 }
 
 /**
- * Starts the peer for one term. A peer usually says goodbye to the cluster when its page closes.
- * Here that callback is intercepted, and `Leader.abandon` calls it, because a tab that was fenced
- * must not say goodbye for a peer that another tab now runs.
+ * Starts the peer for one term.
+ *
+ * A peer registers a function with `platform.onGoodbye`, by which it says goodbye to the cluster
+ * when its page closes. But a tab that was fenced must not say goodbye for a peer that another tab
+ * now runs. So `onGoodbye` is replaced here by one that only keeps the function, and
+ * `Leader.abandon` decides whether to call it.
  */
 export async function lead(platform: PeerPlatform, options: unknown, term: Term): Promise<Leader> {
   let leader: Leader | undefined = undefined
   let goodbye = (): void => undefined
   const onGoodbye: PeerPlatform['onGoodbye'] = say => {
     goodbye = say
+    // The peer calls this to unregister once it has stopped, which tells the leader of that stop.
     return () => leader?.peerStopped()
   }
   const clock = observedClock(platform.clock, term.running)
@@ -152,6 +156,7 @@ export class Leader {
    */
   abandon(): void {
     if (!this.#term.lease.aborted) this.#goodbye()
+    // All traffic ends at once, because the stop below takes a while and is not awaited.
     this.engineLink.run.network.cut(true)
     void this.stop()
   }

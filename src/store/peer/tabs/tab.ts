@@ -154,9 +154,10 @@ export class Tab implements Relinking {
   #movedReason: StoreError | undefined
   /**
    * The startup cache is the peer's last state, from which a tab answers while it is early
-   * (`last-run.ts`). It is valid only under this name, a hash of the library's version and the
-   * options. For a group, the hash leaves the options out: they change with each new link, while
-   * the group's rows stay the same.
+   * (`last-run.ts`). It is valid only under this name, which is a hash of the library's version and
+   * of the options at the tab's start. The next page finds the cache only if it arrives at the same
+   * name. So for a group the hash leaves the options out: they change with each new link, while the
+   * group's rows stay the same.
    */
   readonly #startupCacheName: string
   readonly #endPlatform: () => void
@@ -205,8 +206,6 @@ export class Tab implements Relinking {
     this.join = options.join
     this.#loadFirstVisit = platform.loadFirstVisit
     const { load, links } = platform
-    // The name is computed once, from the options at the tab's start. The next page looks the cache
-    // up at its own start, and must arrive at the same name.
     this.#startupCacheName = digest([platform.version, links === undefined ? options : 'a group'])
     this.#setup = { options, load, formerClusters: links?.formerClusters ?? [] }
     this.#election = new Election({
@@ -442,9 +441,9 @@ export class Tab implements Relinking {
       calls.drain(reason),
       () => calls.progressMs
     )
-    // No leader runs the new link yet, and this tab may have to become that leader in order to
-    // finish its open calls. A tab that is stopping no longer asks for the leader's lock, so the
-    // election is stopped only after those calls.
+    // After a change of the link, no leader runs the new link yet. This tab may have to become that
+    // leader in order to finish its open calls. But once `#election.stop` is called, the tab no
+    // longer asks for the leader's lock. So in this case the calls are awaited first.
     if (this.#isBetweenLinks) await drained
     await this.#election.stop(drained.then(() => this.calls.close(reason)))
     this.#endPlatform()
@@ -512,7 +511,8 @@ export class Tab implements Relinking {
     Promise.all([this.#join(), this.#tryTicket()]).then(
       () => this.#ready.resolve(),
       (error: unknown) => {
-        // Only a tab that has shown nothing yet fails its start.
+        // The join has failed. A tab that already had a state to show keeps running. Any other tab
+        // stops, so that its `start` rejects with this error.
         if (!hadState && isStoreError(error)) this.#stopWithError(error)
       }
     )

@@ -122,6 +122,7 @@ async function* entriesOf(
   yield* unsentEntries(run, outbox)
   yield* ofReplica?.(run) ?? []
   await cache.written()
+  // Rows and backups call the offline cache's copies `kept`.
   const cachedRows = intactRows(storage, { prefix: prefixes.kept }, () => undefined)
   for await (const { key, value } of cachedRows) {
     const record = decodeCached(value)?.record ?? emptyRecord
@@ -132,8 +133,9 @@ async function* entriesOf(
 
 /**
  * Lists the writes in the outbox. A write that was already delivered when the export began is left
- * out. A key's entries are looked up only when it is exported, because a later write may have
- * replaced the entry that was there at the start.
+ * out, because delivered data is exported from the replica or the cache. A key's entries are looked
+ * up only when it is exported, because a later write may have replaced the entry that was there at
+ * the start.
  */
 async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEntry> {
   const { entries } = outbox

@@ -39,7 +39,9 @@ const recentMs = tombstoneGraceMsMin / 2
 const backupLagMs = 10_000
 
 /**
- * Records when a write was acknowledged. Only a retained write needs times that survive a reload.
+ * Records when a write was acknowledged. The monotonic time and the count of absences mean
+ * something only in this run. A retained write outlasts a reload, so it also gets the wall time and
+ * the cluster time.
  */
 export function stampReceipt({ clock, protocol }: Dependencies, receipt: Receipt): void {
   receipt.monotonicMs = clock.monotonicMs()
@@ -62,6 +64,8 @@ export function mayHaveBeenReaped(
 ): boolean {
   if (receipt === undefined) return false
   const isRecent = clock.monotonicMs() - receipt.monotonicMs < recentMs
+  // A write that was acknowledged a moment ago is safe, unless the peer has noticed a long absence
+  // since then.
   if (isRecent && receipt.absences === protocol.absences) return false
   const ageMs = Math.max(
     Math.abs(clock.wallMs() - receipt.wallMs),
@@ -75,8 +79,9 @@ export function mayHaveBeenReaped(
  * restored from a backup that is a day old. It then tells its clients the age of that backup, and
  * they resend the writes that it lacks (`restore-check.ts`).
  *
- * The exception is an *unread repetition*: the owners knew the write already and stored nothing,
- * and no read has shown yet what has become of the write.
+ * It is false while the write is an *unread repetition*. A repetition is an attempt to send a write
+ * that the owners have already. They acknowledge it without storing anything, so their answer does
+ * not say whether the write is still a value of its key. It is unread until a read has shown that.
  */
 export function isRetainedForRestore(
   { protocol }: Dependencies,

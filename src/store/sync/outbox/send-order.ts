@@ -63,8 +63,8 @@ export class SendOrder {
   #lastRank = 1
   /**
    * The lists that have a write of the last rank whose call has resolved without an
-   * acknowledgement. At most two are kept: any further write is to a list other than one of the
-   * two, and so gets a new rank anyway.
+   * acknowledgement. A new write gets a new rank if one of these lists is not its own. With two
+   * lists here, that is true of every write, so no more than two are kept.
    */
   #resolvedLists: readonly string[] = []
   /** The waiting entries that block higher ranks, by their list. */
@@ -113,7 +113,10 @@ export class SendOrder {
 
   /**
    * Call for each entry of an earlier run. Its call may have resolved, so this run's writes come
-   * after it. An entry's `batch` is a rank too: that of the deletes in its batch.
+   * after it.
+   *
+   * A batch of puts and deletes gives its deletes a later rank than its puts, and `batch` has that
+   * later rank. This run's ranks must be above it too.
    */
   loaded({ rank, batch }: OutboxEntry): void {
     this.#lastRank = Math.max(this.#lastRank, rank + 1, batch + 1)

@@ -57,7 +57,11 @@ import { UploadWindow } from './upload-window.ts'
 const backoff = { firstMs: 250, longestMs: 15_000 } as const
 /** The longest time between two checks of the ticket's rate limits. */
 const throttleMsMax = 2000
-/** The slowest link that a large value is given time for, at its first attempt and at any. */
+/**
+ * A large value's timeout is extended by the time that its upload takes at this speed. The first
+ * attempt assumes the speed `first`. Later attempts get more time, but at most enough for the speed
+ * `ever` (`putTimeoutMs`).
+ */
 const bytesPerMsMin = { first: 16, ever: 2 } as const
 /**
  * A write up to this size needs no time on the link to speak of. So while its caller waits, it does
@@ -109,8 +113,9 @@ export interface SendingOutbox {
   /** The options of a call that waits for the entry. */
   callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined
   /**
-   * Records that the entry may be stored elsewhere from now on. If its row says otherwise, it
-   * returns a promise for the new row.
+   * Call before an entry is first sent. It sets the entry's flag `mayBeStoredElsewhere`. If the
+   * disk has a row of the entry without that flag, the row is written again. The result is then a
+   * promise for that write, which the sender awaits before it sends the entry.
    */
   markSent(entry: OutboxEntry): Promise<void> | undefined
   readonly acknowledgements: {
@@ -122,8 +127,9 @@ export interface SendingOutbox {
     reachedServer(entry: OutboxEntry, receipt: Receipt): void
   }
   /**
-   * Called when the owners have answered a read. The view must have that before an entry leaves it,
-   * or it would show what the entry had replaced.
+   * Called when the owners have answered a read. This gives their record to the view. Call it
+   * before the key's entry leaves the outbox, or the view would fall back to the value from before
+   * that entry's write.
    */
   ownersAnswered(key: Uint8Array, outcome: GetOutcome): void
 }
@@ -202,8 +208,9 @@ export class Sender {
   }
 
   /**
-   * Asks the owners soon whether they have this delivered entry. The answer that lacked it may only
-   * have been stale.
+   * Asks the owners soon whether they have this delivered entry. Call it when a record of the
+   * entry's key has arrived without the entry's write. The write may be lost, or that record may
+   * only have been stale.
    */
   verifySoon(entry: OutboxEntry): void {
     if (!this.#isGranted('read', entry)) return
@@ -512,6 +519,8 @@ export class Sender {
       return this.#handleFailure(entry, outcome)
     }
     const next = entry.isIn(record) ? 'arrived' : await rebasing.afterRejection(entry, record)
+    // The owners have the write after all, so it counts as acknowledged. The last argument,
+    // `wasSent`, is true because an earlier attempt has stored it.
     if (next === 'arrived')
       acknowledgements.apply(entry, foundOutcome(this.#dependencies, entry), true)
     return next === 'rejected' ? this.#handleFailure(entry, outcome) : 'done'
@@ -547,6 +556,8 @@ export class Sender {
     const record = await this.#readBeforeLeaving(entry)
     if (record === undefined && this.#failuresOf(entry) < refusalTriesMax) return 'back off'
     if (!this.#isStillToSend(entry)) return 'done'
+    // If the owners have the write, an earlier attempt has stored it. So it counts as acknowledged,
+    // with `wasSent` set to true.
     if (record !== undefined && entry.isIn(record))
       this.#outbox.acknowledgements.apply(entry, foundOutcome(this.#dependencies, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
@@ -557,8 +568,11 @@ export class Sender {
   /**
    * Reads the key before its entry leaves the local view. An entry leaves if it is refused, or if
    * the owners know it only as superseded. The owners' record may contain the write, so the view
-   * must get that record first. Returns an empty record if no read is needed, and `undefined` if
-   * the read has failed.
+   * must get that record first.
+   *
+   * The read is skipped if the peer has stopped, if a call still waits for the entry, or if this
+   * device may not read the key. The result is then an empty record. It is `undefined` if the read
+   * has failed.
    */
   async #readBeforeLeaving(entry: OutboxEntry): Promise<WholeRecord | undefined> {
     if (this.#isStopped || this.#hasCaller(entry) || !this.#isGranted('read', entry))

@@ -87,8 +87,9 @@ export class Watches {
   }
 
   /**
-   * Watches a whole list without making patches, until the signal aborts or the peer stops.
-   * `changed` is called at once, and after changes.
+   * Watches a whole list without making patches, until the signal aborts or the peer stops. It is
+   * for code in the peer that reads the watch directly (`fetched-list.ts`). `changed` gets the
+   * watch at once, and again after changes.
    */
   async holdList(
     list: Uint8Array,
@@ -115,10 +116,10 @@ export class Watches {
   }
 
   /**
-   * Makes a stream send a patch that carries the number `mark`, as a barrier. By that a tab learns
-   * when its copy of the data has caught up with its own writes. Say that Ada's put has resolved,
-   * and her tab then sends the mark 7. A write is in the local view before its call resolves. So
-   * once the tab has the patch with the mark 7, its copy has her write.
+   * Makes a stream send a patch that carries the number `mark`, as a barrier. A tab uses this to
+   * learn when its copy of the data has caught up with its own writes. Say that Ada's put has
+   * resolved, and her tab then sends the mark 7. A write is in the local view before its call
+   * resolves. So once the tab has the patch with the mark 7, its copy has her write.
    */
   mark(id: string, mark: number): void {
     const { reader } = this.#streams.get(id) ?? {}

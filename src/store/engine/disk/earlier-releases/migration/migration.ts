@@ -55,6 +55,7 @@ export interface MigrationOptions {
  */
 const decidedKey = metaKey('draft-is-complete')
 const clusterKey = metaKey('cluster')
+/** The second copy of the row `clusterKey`. It keeps the cluster's real name during a migration. */
 const spareClusterKey = spareKey('cluster')
 /**
  * A notice that stands in for the cluster's name during a migration. Every release reads that name
@@ -161,6 +162,8 @@ class Migration {
         put(spareClusterKey, this.#options.description),
         put(clusterKey, closedToEarlierReleases)
       ]
+      // This is the phase "Decide". `distrustIndex` marks the stored index and its Merkle hashes as
+      // incomplete, so that they are built again from the new rows.
       await storage.write([...closing, ...distrustIndex, put(decidedKey, encodeNumber(this.#from))])
     } catch (error) {
       if (!isStoreError(error) || error.code !== 'ERR_QUOTA') throw error
@@ -202,7 +205,10 @@ class Migration {
     if (damaged.length > 0) await this.#storage.write(damaged.map(deletion))
   }
 
-  /** As a warning, because an operator sees only those, and must know why a start takes long. */
+  /**
+   * Logs the progress. It is logged as a warning, because an operator sees only warnings, and must
+   * know why the start takes long.
+   */
   #reportProgress(share: number): void {
     this.#options.advanced?.()
     const percent = Math.min(
