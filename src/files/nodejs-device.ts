@@ -23,7 +23,8 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
   const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
   const fileOf = (kind: 'rows' | 'blobs', path: string): string => join(folder, kind, nameOf(path))
   const rows = new Map<string, Row>()
-  // A file manager leaves files of its own in each folder that it shows.
+  // Only names that are hashes are read, because a file manager may have left files of its own
+  // here, such as `.DS_Store`.
   const names = new Set((await namesIn(join(folder, 'rows'))).filter(isHash))
   for (const name of names) {
     const row = JSON.parse(await readFile(join(folder, 'rows', name), 'utf8')) as Row

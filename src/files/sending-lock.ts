@@ -11,7 +11,10 @@ import { pause } from '../store/support/pause.ts'
 import { realEnvironment } from '../store/support/environment.ts'
 
 const pingEveryMs = 1000
-/** Pings are counted, and not seconds, because the tab that asks may be frozen meanwhile. */
+/**
+ * The lock is stolen after this many unanswered pings. A limit in seconds would not do: a waiting
+ * tab that was frozen itself would wake up, and blame the holder for the time that has passed.
+ */
 const unansweredMax = 4
 
 type Send = (stolen: AbortSignal) => Promise<void>

@@ -31,7 +31,10 @@ export function withOptimisticEntries<Value>(
   const shown: Live<LiveIndexEntries<Value>> = live(indexed.snapshot(), (set, signal) => {
     const followed = new Map<string, Followed<Value>>()
     let lastResult: LiveIndexEntries<Value> | undefined
-    /** An unchanged entry stays the same object, and so does an unchanged array, as React needs. */
+    /**
+     * Publishes the index's result with the live values. An unchanged entry stays the same object,
+     * and so does an unchanged array, because React compares them by identity.
+     */
     const show = (): void => {
       const [result, before] = [indexed.snapshot(), shown.snapshot().entries]
       const earlier = new Map(before.map(entry => [entry.id, entry]))

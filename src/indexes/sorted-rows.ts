@@ -1,7 +1,8 @@
 /**
  * A sorted set of texts (*rows*), stored as a B+ tree of two levels: a *head*, which lists the
- * pages, and the pages. IndexedDB costs per record, so a page has hundreds of rows, and a query
- * loads only the pages of its range.
+ * pages, and the pages. The head and each page are one IndexedDB *record*. IndexedDB's cost depends
+ * on the number of records, so a page holds hundreds of rows, and a query loads only the pages of
+ * its range.
  *
  * Changes stay in memory until `commit`. Several tabs share the records, so each commit replaces a
  * random *revision* by a compare-and-swap. If Ada's second tab has committed since her first one
@@ -187,6 +188,8 @@ export class SortedRows<State> {
 
   /** The pages that take the place of a changed one: none if it is empty, or several if too large. */
   #split(page: Page, rows: readonly string[]): readonly Page[] {
+    // The first page, whose lower bound is `''`, stays even when it has no rows, so that every
+    // possible row has a page to go into.
     const isEmpty = rows.length === 0 && page.from !== ''
     if (!isEmpty && rows.reduce((sum, row) => sum + row.length, 0) <= pageCharactersMax)
       return [page]

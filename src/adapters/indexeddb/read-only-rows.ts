@@ -26,7 +26,7 @@ const CHUNK_SCALE = 4
 
 /**
  * A database that does not exist has no rows. A read is repeated if a peer has written meanwhile,
- * and fails if that goes on.
+ * and fails after `ATTEMPTS_MAX` attempts.
  */
 export function readOnlyRows(
   location: string,
@@ -43,6 +43,9 @@ export function readOnlyRows(
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const known = (log ??= readLog(connection, logReader))
         const { rows: logged, numbers } = await known
+        // `isEarly` makes scans leave their pages in the cache, for the peer that starts later.
+        // `hasLargeRows` may be false only if there is surely no large row, which is not known
+        // here.
         const inMemory = { logged, cache: logReader.pages, isEarly: true, hasLargeRows: true }
         const result = await read(connection, inMemory)
         if ((await numbersOf(connection)) === numbers) return result

@@ -27,9 +27,9 @@ import { TabMemory } from './tab-memory.ts'
 
 /**
  * How long a tab waits for the lock of the database that it remembers. After a reload, the lock's
- * holder is the tab's own previous page, which will release it, though slowly on a busy machine.
- * Otherwise this tab may be a duplicate of a tab that is still open, and waiting longer would not
- * help.
+ * holder is the tab's own previous page, which will release it, though slowly on a busy machine. If
+ * the page was not reloaded, this tab may be a duplicate that has copied the number of a tab which
+ * is still open. A long wait would not help then.
  */
 const OWN_NUMBER_WAIT_MS = { reloaded: 10_000, otherwise: 1000 } as const
 
@@ -47,8 +47,9 @@ export interface TabStorageOptions {
 
 /**
  * A storage in the browser's IndexedDB, one per tab: in the database `dynamesh:<name>`, or
- * `dynamesh:<name>~2` and so on while other tabs have the lower ones. It is chosen when the storage
- * is opened; then `status().location` names it, and the object stays with it.
+ * `dynamesh:<name>~2` and so on while other tabs have the lower ones. The database is chosen at the
+ * first `open`, and `status().location` then names it. If you close this storage and open it again,
+ * it uses the same database.
  *
  * `open` rejects with `ERR_STORE_LOCKED` when 32 tabs have a database of this name open, and else
  * as `indexedDbStorage` does.
@@ -59,6 +60,7 @@ export function tabStorage(name: string, options: TabStorageOptions = {}): Stora
   const isReloaded = performance
     .getEntriesByType('navigation')
     .some(entry => 'type' in entry && entry.type === 'reload')
+  // The long wait is only for a reloaded page that has no database open yet (`holdsAny`).
   const ownWaitMs = OWN_NUMBER_WAIT_MS[isReloaded && !thisTab.holdsAny ? 'reloaded' : 'otherwise']
   return new TabStorage(name, options, { memory: thisTab, tabsMax: browserTabsMax, ownWaitMs })
 }

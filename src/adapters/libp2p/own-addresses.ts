@@ -92,8 +92,9 @@ function isUsable(address: ParsedAddress): boolean {
 }
 
 /**
- * Ranks an address, lowest first: public, then private, then loopback. Within each range, an
- * address through a relay that is not reached over WebSockets comes last.
+ * Ranks an address, lowest first: public, then private, then loopback. Within each of those, a
+ * relayed address comes last if the relay itself is not dialled by WebSocket, as with plain TCP,
+ * which a web page cannot dial.
  */
 function distance(address: ParsedAddress): number {
   let range = 0

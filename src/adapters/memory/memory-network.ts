@@ -182,6 +182,7 @@ class HubNetwork implements MemoryNetwork {
     else this.#dialAll()
   }
 
+  /** Ends all connections of a peer that is going away. The other ends notice it a moment later. */
   goodbye(): void {
     for (const { other } of this.#links.values()) void nextMacrotask().then(() => other.#lost(this))
   }
@@ -238,6 +239,7 @@ class HubNetwork implements MemoryNetwork {
       ? this.#handlers?.admit(other.peerId, other.#handlers.hello(this.peerId).slice())
       : listenerAdmission
     if (admission?.admit === false) {
+      // Both ends are told. `isGuest` is true at the listener, for which the connection is inbound.
       const { code, message } = admission
       this.#handlers?.refused(other.peerId, {
         code,

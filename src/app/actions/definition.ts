@@ -78,10 +78,10 @@ export interface Deciding {
  */
 export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
   /**
-   * A step that updates an entry once, however often `apply` runs. The sender's page reads the
-   * entry before it stops showing the action as waiting. Use it with data types, which remember
-   * their edits for that purpose. Await two updates of one entry in turn, because a later run tells
-   * them apart by their order. A counter that has had 1,000 such updates is 18 kB large.
+   * A step that updates an entry once, however often `apply` runs. The page that sent the action
+   * shows it as waiting until that page has read the updated entry. Use it with data types, which
+   * remember their edits for that purpose. Await two updates of one entry in turn, because a later
+   * run tells them apart by their order. A counter that has had 1,000 such updates is 18 kB large.
    *
    * @example await applying.update(likes, 'post', (count = 0) => count + 1)
    */
@@ -146,9 +146,10 @@ export interface ActionDefinition<
     deciding: Deciding
   ): Plan | Refusal | Promise<Plan | Refusal>
   /**
-   * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off. The
-   * action is stuck after six attempts, which take about five seconds, or after one attempt that
-   * runs out of time. The server then tries it about twice a minute.
+   * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off.
+   * After six attempts, which take about five seconds, or after one attempt that runs out of time,
+   * the action counts as *stuck*. The server keeps trying a stuck action, but only about twice a
+   * minute.
    *
    * If the model rejects a write, such as a stock below zero, the action is abandoned with the
    * model's reason. But an action that has completed a step or an update gets stuck instead, so
@@ -166,8 +167,10 @@ export type ActionDefinitions = Readonly<Record<string, ActionDefinition>>
 /**
  * Returns its argument. In TypeScript it gives `decide` the type of the input, and `apply` that of
  * the plan. Give the type of all your actions to the session, as in
- * `useSession<typeof definitions>()`, and the page's names and inputs are checked too. The second
- * argument of the server's option `actions` is a `TeamServer<typeof model>`.
+ * `useSession<typeof definitions>()`, and the page's names and inputs are checked too.
+ *
+ * The server's option `actions` is a function that returns your actions. If you write it
+ * separately, the type of its second parameter is `TeamServer<typeof model>`.
  *
  * @example const like = defineAction({ input: schema, decide: id => id, apply: (id, { update }) => update(likes, id, (count = 0) => count + 1) })
  */

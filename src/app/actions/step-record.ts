@@ -5,8 +5,8 @@
  * result (its *record*) instead.
  *
  * A result that is JSON is stored as `result`. Any other is stored as `exact`, a tagged encoding,
- * and `result` then has what `JSON.stringify` makes of it. A record that 0.4.0 has stored has only
- * `result`.
+ * and `result` then has what `JSON.stringify` makes of it. A replay reads `exact` if the record has
+ * it, and otherwise `result`. The records of release 0.4.0 have only `result`.
  *
  * Some things cannot be stored, such as the methods of a mailer's response. Most apps never look at
  * them, so a later run gets a placeholder there, and fails only if it uses that.
@@ -94,7 +94,8 @@ class TaggedWriter {
     if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
     if (typeof value === 'number' && Number.isFinite(value) && !Object.is(value, -0)) return value
     if (typeof value === 'object') {
-      // A response with its socket has a cycle, and secrets that belong in no record.
+      // A result with a cycle is not recorded at all. It is typically an HTTP response with its
+      // socket, which also holds secrets that must not be stored.
       if (this.#ancestors.has(value)) throw new TypeError('The result has a cycle.')
       if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) this.#spend(value.byteLength)
       this.#ancestors.add(value)

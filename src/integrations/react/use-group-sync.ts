@@ -37,7 +37,8 @@ export function useGroupStatus(group: Group, peer: Peer | undefined): GroupStatu
 
 /**
  * Lets the browser ask before the page closes while an edit is not on the disk yet, as on a slow
- * first visit. The warning lasts until the edit is saved, also if the component goes first.
+ * first visit. The warning lasts until the edit is saved, even if the component unmounts before
+ * that.
  *
  * @example useUnsavedWarning(useGroupPeer(groups, group.id))
  */
@@ -62,7 +63,8 @@ function warnUntilSaved(peer: Peer): void {
  * somebody uses the page. An idle page calls it only for a group that is still to be sent or
  * downloaded. Returns the groups that the last call could not sync. `openId` names the group on the screen.
  *
- * It pauses while the page's address is a link, because that link may replace a group's.
+ * It pauses while the page's address is a link, such as an invite. That may be a group's new link,
+ * and edits must then no longer be sent to its old one.
  *
  * @example const unsynced = useBackgroundSync(groups, group.id)
  */
@@ -134,8 +136,9 @@ export interface SharedNameOptions {
 }
 
 /**
- * Keeps `group.name`, which is a label on this device, equal to a name in the group's data. A new
- * group's data gets the label from `create`. To rename the group for everybody, write that entry.
+ * Keeps `group.name`, which is a label on this device, equal to a name in the group's data. While
+ * the data has no name, the label is written there, so a new group shares the name that you gave to
+ * `groups.create`. To rename the group for everybody, write that entry.
  *
  * @example useSharedName(groups, group, { collection: peer.collection('settings', { of: text() }), onError: console.error })
  */

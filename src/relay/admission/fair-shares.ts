@@ -20,8 +20,9 @@ export interface SharedTransfer {
 
 const heldBytesMax = 32 * 2 ** 20
 /**
- * The storage calls that one address may have under way. The storage, which is a bucket, serves its
- * calls in order, so one address must not be able to fill its queue.
+ * The storage calls that one address may have under way. Calls to the storage, which is a bucket,
+ * are served first come, first served. Without this limit, one address could fill that queue, and
+ * all others would wait behind it.
  */
 const storageCallsOfAddressMax = 4
 /**

@@ -5,8 +5,9 @@
  * their list of the needed files, has left them out, and they are deleted after a grace period.
  *
  * There are three quotas. An album's own quota counts the files that it lists, wherever their bytes
- * are. The other two count bytes on the disk, so a borrowed file is nearly free: one is for the
- * whole relay, and one for each IP address. The address that an album counts for is its *payer*.
+ * are. The whole relay has a quota too, and so has each IP address. These two count the bytes on
+ * the disk, so a borrowed file costs them almost nothing. The address that is charged for an album
+ * is that album's *payer*.
  *
  * A file's name includes its size. An album's *record* lists its files (`record.ts`), and a
  * `Shortage` names the quota that refuses a request.
@@ -78,8 +79,9 @@ export interface FreeQuota {
 }
 
 /**
- * Returns how much more the album may list. Together with its marked files, which wait for the end
- * of their grace, an album may take twice its quota.
+ * Returns how much more the album may list. The quota itself applies to the unmarked files, so that
+ * deleting a file makes room at once. But marked files stay until their grace period ends, so they
+ * need a limit too: the marked and the unmarked files together may take twice the quota.
  */
 export function freeQuotaWithMarked(limits: FileLimits, record: AlbumRecord): FreeQuota {
   const { listed } = totalsOf(record)

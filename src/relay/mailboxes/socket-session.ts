@@ -61,7 +61,7 @@ export interface SocketHost {
    * Tells the host that a frame is about to be pushed, and `told` settles once it is sent.
    * Cloudflare answers pings by itself, and a member takes a pong as proof that she knows the head.
    * If Ben got a pong before the frame with Ada's append, he would believe that he is up to date.
-   * So until `told` settles, such a host must pass pings to this session.
+   * So a host that answers pings by itself must pass them to this session until `told` settles.
    */
   readonly whileTelling?: ((told: Promise<void>) => void) | undefined
   /** Closes the socket. */
@@ -96,6 +96,7 @@ export class SocketSession implements Writer {
 
   /**
    * Sends `hello` with the name of the newest segment. The host calls this once for a new socket.
+   * `confirmsHead` promises the member that a pong proves her head to be current (see `#pong`).
    */
   greet(): void {
     this.#sendEvent(async () => ({ type: 'hello', head: await this.#head(), confirmsHead: true }))
@@ -147,6 +148,8 @@ export class SocketSession implements Writer {
   #pong(): Promise<void> {
     return this.#outgoing.run(async () => {
       if (this.#isClosed) return
+      // This head would be outdated if another relay process had taken over the storage. The store
+      // checks for that in the background.
       this.#host.store.checkFreshness()
       const head = await this.#head()
       if (head !== this.#toldHead) this.#write({ type: 'answer', id: unaskedId, head })

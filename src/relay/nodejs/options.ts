@@ -24,11 +24,12 @@ export interface RelayOptions {
   /** The address to listen on. @default '127.0.0.1' */
   readonly host?: string | undefined
   /**
-   * An HTTP server of your own that is listening, in place of `port` and `host`. The relay takes
-   * only its WebSockets at `path`, and with `mailboxes` their routes below it. Those routes include
-   * `/health`, and no middleware sees them. Serve `relay.metrics()` yourself. Pass what
-   * `app.listen()` of Express returns, or `app.server` of Fastify. The server's `requestTimeout`
-   * still applies: the default of Node.js allows 2.4 MB at 64 kbit/s.
+   * An HTTP server of your own that is listening, in place of `port` and `host`. The relay handles
+   * only the WebSockets at `path`. With `mailboxes`, it also handles the mailboxes' HTTP routes
+   * below `path`, including `/health`. Your middleware does not see those requests. Serve
+   * `relay.metrics()` yourself. Pass what `app.listen()` of Express returns, or `app.server` of
+   * Fastify. The server's `requestTimeout` still limits uploads. In the five minutes that Node.js
+   * allows by default, a slow link of 64 kbit/s can send 2.4 MB.
    * @default none
    */
   readonly server?: Server | undefined

@@ -75,7 +75,8 @@ export class DeleteChecks {
   /**
    * The orders to reap that a peer has sent or received, by `orderIdOf`. Each has the key's owners
    * as that peer knew them at the latest such order, because its ring may change before it reaps.
-   * The value is `undefined` once the order is carried out, or if the peer's ring was unknown.
+   * An order stays in the map after it is carried out, with `undefined` in place of the owners. It
+   * also has `undefined` if the peer's ring was unknown.
    */
   readonly #orders = new Map<string, readonly PeerId[] | undefined>()
   /**
@@ -128,7 +129,8 @@ export class DeleteChecks {
   }
 
   /**
-   * Call when a batch has become durable at a peer, which may end before it can report what it did.
+   * Call when a batch has become durable at a peer. The peer may crash before it can report what
+   * that batch did.
    */
   becameDurable(peer: PeerId, batch: readonly BatchOperation[]): void {
     // A batch that touches a hint is no reaping. A fallback drops its copy together with its last
@@ -176,9 +178,9 @@ export class DeleteChecks {
    * the two meet, her delete looks a minute older to Ben than it is, so he may reap it a minute
    * early.
    *
-   * Connected peers adopt each other's time, so less is allowed between them: at most
-   * `silenceMsMin`. A peer's cluster time runs on for that long after its last contact. So Ben may
-   * be that far ahead when he has just connected, and has not yet told Ada his time.
+   * Connected peers adopt each other's time, so the lead of a connected peer counts only up to
+   * `silenceMsMin`. That is how long a peer's cluster time runs on after its last contact. Ben may
+   * therefore be that far ahead when he has just connected, and has not yet told Ada his time.
    */
   #leadOfOthers(peer: PeerId): number {
     const { cluster } = this.#dependencies

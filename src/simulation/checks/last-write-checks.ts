@@ -8,7 +8,9 @@
  * - The two writes had different coordinators, so they have no order.
  * - The owner has since replaced Ada's write. If its clock was set back, a reader that lacks the
  *   replacement may take her write for the latest.
- * - The owner had a disk fault, a restart or a ring change in between, so it may have lost her write.
+ * - The owner had a restart or a ring change in between, so it may have lost her write.
+ *
+ * A disk fault could lose her write too, so a simulation with disk faults does not use this class.
  */
 import { replicaOf, type PeerId } from '../../dynamo/core/identifiers.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'

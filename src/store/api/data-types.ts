@@ -17,9 +17,11 @@
  */
 
 /**
- * A value as JSON text, with the edit that wrote it. A register's stamped value has its stamp in
- * the place of `actor`. `timeMs` is a time only in a register. Other nodes use that number for
- * their own purposes, and mostly leave it 0.
+ * A value as JSON text, with the dot of the edit that wrote it.
+ *
+ * A register uses the tuple in its own way. If its value has a stamp, the first element holds that
+ * stamp as text, instead of an actor. And only in a register is `timeMs` the time of the edit.
+ * Other nodes use that number for their own purposes, and mostly leave it 0.
  */
 export type Dotted = readonly [actor: string, counter: number, timeMs: number, json: string]
 
@@ -61,8 +63,9 @@ export interface Edit {
    */
   readonly stamp?: ((value: NewValue) => Dotted) | undefined
   /**
-   * The actor under which a register stores an unstamped value. It is `undefined` inside a map,
-   * where such a value gets the `actor` and `counter` of this edit.
+   * The actor under which a register stores an unstamped value. Time alone decides between such
+   * values, so they need no dot of their own, and this is `''`, or for an upgrade its name. Inside
+   * a map it is `undefined`, and such a value gets the `actor` and `counter` of this edit.
    */
   readonly registerActor: string | undefined
   /**
@@ -92,11 +95,20 @@ export interface DataType<Value> {
   fieldAt?(name: string): string | undefined
   /** Only for a register: true for a value of its type. */
   accepts?(value: unknown): boolean
-  /** True if no register in this type has `conflicts`. */
+  /**
+   * True for a type of `lastWriteWins`, whose registers never report concurrent values as
+   * conflicts.
+   */
   readonly keepsNoConflicts?: true
-  /** Only for a record or a map. It is equal for those that have the same fields. */
+  /**
+   * Only for a record or a map: a text that describes its fields. Two types with the same fields
+   * have the same text.
+   */
   readonly shape?: string
-  /** True if a register has a value that does not fit, and shows its fallback. */
+  /**
+   * Only for a register with a schema: true if its stored value does not fit that schema, so that a
+   * read returns the register's default instead.
+   */
   hides?(node: DotNode): boolean
   /** What a record's field shows while it is not set. */
   fallbackOf?(name: string): unknown

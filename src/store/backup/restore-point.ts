@@ -38,8 +38,8 @@ export class RestorePoint {
   /** The oldest restore point that the bucket has. */
   readonly oldestMs: number
   /**
-   * What the restored data come from: the streams up to their last segments (`ends`), or `'chosen'`
-   * if the caller has asked for a certain time.
+   * For a restore of the latest state, this is `ends`, which says how far each stream was read. It
+   * is `'chosen'` if the caller has asked for a certain time.
    */
   readonly origin: Origin
   /** The number of the last segment of each stream. */
@@ -51,7 +51,10 @@ export class RestorePoint {
   readonly files: Map<string, { readonly stream: number; readonly value: Uint8Array }> = new Map()
   copies = 0
   readonly #options: RestoreOptions
-  /** One replay for each stream, the newest first. */
+  /**
+   * One replay for each stream, the newest first. So the graves of the live servers are known
+   * before the old values of a dead server are read.
+   */
   readonly #replays: readonly Replay[]
   /**
    * The graves of all streams, by position on the ring. The stream of a server that died last week
@@ -93,7 +96,8 @@ export class RestorePoint {
   /**
    * What a server stores about this restore (`markRestored`). Read it only after the blocks, since
    * reading those can reveal a gap. Writes after `backupAtMs` may be lost, so devices check what
-   * they have written since then.
+   * they have written since then. `isEndOfStream` is true for a restore of the latest state that
+   * has met no gap.
    */
   get mark(): RestoredBackup {
     const times = this.#replays.flatMap(({ reached, gapAtMs }) => [reached?.atMs ?? 0, gapAtMs])
@@ -125,6 +129,8 @@ export class RestorePoint {
    * Like `blocks`, but a restore to an earlier time must not undo everything. If Ada has logged out
    * since that time, her login must not work again. So the policy says for each key whether it gets
    * its state at the `chosen` time, its `latest` state, or `both` merged. Revocations get both.
+   * With the option `takesOldAccounts`, the keys marked `latest` get their state at the chosen time
+   * instead.
    */
   async *blocksToRestore(policy: ReplicaPolicy): AsyncGenerator<BackupBlock> {
     const { sealed, newRowMap, atMs, takesOldAccounts = false } = this.#options

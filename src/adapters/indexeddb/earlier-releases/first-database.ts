@@ -3,12 +3,14 @@
  * row. Only such a database loads this module. It carries the rows over byte for byte; the store
  * above migrates their contents.
  *
- * Object stores can be added only by raising the database's version, and an earlier release, which
- * opens version 1, would then refuse the database. So `setAside` copies the rows to a temporary
- * database, the *copy*, and deletes the old database. The caller creates a new one under the old
- * name, and `takeBack` writes the rows into it. At every moment one of the two has all rows, and
- * each tab that opens the storage looks for the copy, and finishes the rebuild. So a tab may be
- * closed at any point.
+ * The present format needs other object stores, and IndexedDB adds those only when the database's
+ * version is raised. But the version must stay 1: an earlier release refuses a higher one, so the
+ * app could not be rolled back.
+ *
+ * So `setAside` copies the rows to a temporary database, the *copy*, and deletes the old database.
+ * The caller creates a new one under the old name, and `takeBack` writes the rows into it. At every
+ * moment one of the two has all rows, and each tab that opens the storage looks for the copy, and
+ * finishes the rebuild. So a tab may be closed at any point.
  */
 import { openDB, unwrap, type IDBPDatabase } from 'idb'
 import { scanPageBytes } from '../../../dynamo/core/limits.ts'
@@ -54,8 +56,9 @@ export async function setAside(old: IDBPDatabase, logger: Logger | undefined): P
         Promise.all(rows.map(async ([key, row]) => transaction.objectStore('rows').put(row, key)))
       )
     // `takeOver` has raised the epoch, a fencing token. If it has changed again, another tab has
-    // taken over. The deletion follows this check in the same task, so it cannot hit a database
-    // that a later opener has made.
+    // taken over. That tab may delete this database and create a new one under the same name. So
+    // nothing is awaited between this check and the request for the deletion, which could otherwise
+    // hit the new database.
     if ((await old.get('meta', 'epoch')) !== epoch)
       throw lockedError(old.name, 'another tab has taken it over')
     await deleteDatabase(old)

@@ -25,8 +25,9 @@ const uploadsOfUserMax = 8
 /** Between two of its requests, an upload keeps its reservation for so long. */
 const reservationMs = 30_000
 /**
- * Two special lifetimes of a reservation: without an end, for as long as a request runs, and over
- * at once. The space of an expired reservation goes to any other upload that needs it.
+ * Two special lifetimes of a reservation. With `whileRequestRuns`, it has no time limit during the
+ * request that brings the bytes. With `expired`, it ends at once. The space of an expired
+ * reservation goes to any other upload that needs it.
  */
 const whileRequestRuns = Infinity
 const expired = 0
@@ -134,8 +135,9 @@ export class Uploads {
         this.#append(file, storedOffset, body)
       )
         // Between requests, an upload keeps its reservation only if some of its bytes have arrived.
-        // After a failure, only the bytes of earlier requests are certain, so `finally` goes by
-        // those. After a success, the check of `reached` also counts the bytes of this request.
+        // If this request fails, only the bytes of earlier requests (`storedOffset`) are known to
+        // be there. If it succeeds, the next line decides again, and counts its bytes too
+        // (`reached`).
         .finally(() => usage.setExpiry(file.path, storedOffset > 0 ? reservationMs : expired))
       if (reached > 0) usage.setExpiry(file.path, reservationMs)
       return reached === file.bytes ? this.#markStored(file) : { isStored: false, offset: reached }

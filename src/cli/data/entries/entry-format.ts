@@ -129,10 +129,10 @@ export class EntryFormat {
     if (before.error !== undefined) throw before.error
     const exists = before.value !== undefined
     if (exists && this.#isSame(before.value, value)) return undefined
-    // The argument `false` is `isPut`: a command's edit counts as an update of what it has read.
-    // `needsDots` is true for a type that tells edits apart by their actors, as a counter, a set
-    // and a map do. A repeated edit could count twice there, so it gets an idempotency key
-    // (`requestName`).
+    // The third argument, `isPut`, is false because a command's edit updates what it has read.
+    //
+    // The fourth is an idempotency key. Only a type with `needsDots` gets one, such as a counter, a
+    // set or a map, because in those a repeated edit could count twice.
     const writer = new Actors(device, random).writer(
       this.#name,
       Date.now(),
@@ -143,14 +143,16 @@ export class EntryFormat {
     mustFit(bytes.length)
     const [list, id] = this.#name
     this.#check?.({ list, id, siblings, value: bytes, expiresAt: undefined })
-    // A set that is given in another order is the same set.
+    // The value is compared again as it reads back. A set that is given in another order passes the
+    // first comparison as changed, but is the same set, and needs no write.
     const isUnchanged = exists && this.#isSame(before.value, this.read([siblingOf(bytes)]).value)
     return isUnchanged ? undefined : bytes
   }
 
   /**
-   * The bytes that replace `siblings`, and have these losing values too, or `undefined` if the entry
-   * shows or lists them all. Throws if one fits no field.
+   * Adds `losers` to the entry as conflicts, and returns the bytes that replace `siblings`. Returns
+   * `undefined` if each loser is already its field's value or one of its conflicts. Throws if a
+   * loser fits no field.
    */
   withConflicts(siblings: Siblings, losers: readonly Loser[]): Uint8Array | undefined {
     const missingIn = (state: Siblings): readonly Loser[] => {
@@ -181,7 +183,7 @@ export class EntryFormat {
     return bytes
   }
 
-  /** The bytes that replace `siblings`, and lack these conflicts. */
+  /** Removes these conflicts from the entry, and returns the bytes that replace `siblings`. */
   withoutConflicts(siblings: Siblings, conflicts: readonly Conflict[]): Uint8Array {
     const writer = new Actors(device, random).writer(this.#name, Date.now(), false)
     return this.#format.write(siblings, this.read(siblings).value, {

@@ -3,10 +3,12 @@
  * exports. A *model* declares the app's collections and their data types, which a command needs in
  * order to decode and edit entries.
  *
- * The module can declare them in two ways. It may export the result of `defineModel`, which the
- * code calls `rules`. Or it may export an object `collections` with the options of each collection,
- * which `listedIn` reads. Beside that object it may export the result of `defineTeams`, which
- * `rulesIn` finds.
+ * The module can declare them in two ways:
+ *
+ * - It exports the result of `defineModel`. That has the rules for writes as well as the
+ *   collections, so the code calls it `rules`.
+ * - It exports an object `collections` with the options of each collection (`listedIn`). Its rules,
+ *   if it has any, are then an exported result of `defineTeams` (`rulesIn`).
  */
 import { access } from 'node:fs/promises'
 import modules, { type ResolveHookSync } from 'node:module'

@@ -33,7 +33,8 @@ export async function restorePointInTime(
   }
   const server = await runningServer(invocation, terminal)
   if (server === undefined) return unpack(invocation, terminal)
-  // The whole restore point is checked before any of it is merged.
+  // The whole restore point is checked before any of it is merged. Its blocks can be read only
+  // once, so it is opened a second time for the merge.
   await check(await openRestorePoint(invocation, terminal), terminal)
   const opened = await openRestorePoint(invocation, terminal)
   const { cluster, restorePoint } = opened.found
@@ -70,7 +71,10 @@ async function checkAndReport(
   }
 }
 
-/** The peer of `dynamesh start` that runs on --data, if there is one. An app does not count. */
+/**
+ * Returns the access to the server that `dynamesh start` runs on `--data`, if there is one. For the
+ * folder of an app it returns `undefined`, even while that app runs.
+ */
 async function runningServer(
   invocation: Invocation,
   terminal: Terminal
@@ -96,6 +100,7 @@ async function unpack(invocation: Invocation, terminal: Terminal): Promise<void>
       throw usageError(
         `This is the backup of servers, and of no app. Run "dynamesh start" on ${folder} without the backup, and restore while it runs.`
       )
+    // The folder is checked again, in case something was put there during the download.
     await mustBeEmpty(folder)
   })
   await report('restored', opened, invocation, terminal)

@@ -42,7 +42,7 @@ export async function* csvRows(chunks: AsyncIterable<string>, header: Header): A
       last = row
       yield row
     }
-  // The check for a row of totals is skipped for a quoted file, and for one of at most two rows.
+  // Only a spreadsheet with at least two rows above its last one is suspected of ending in a total.
   if (last !== undefined && count > 2 && !header.isQuoted) mustNotBeTotal(last)
 }
 
@@ -90,7 +90,8 @@ async function* parsedRows(
       unfinishedRowCharacters = 0
     })
   )
-  // The callbacks below get the error.
+  // An `error` event without a listener would crash the process. The error itself is handled below,
+  // where the callbacks of `write` and `end` get it.
   parser.on('error', () => undefined)
   let fault: unknown
   for await (const chunk of chunks) {

@@ -4,12 +4,14 @@
  * views which members to compare.
  *
  * Each hash is the sum of its records' hashes (`trie-sum.ts`), so the cost of an update does not
- * grow with the number of members.
+ * grow with the number of members. The code calls a hash a *sum* while it is held as two 32-bit
+ * *words*, and a *digest* once it is encoded for other peers.
  *
  * A *view* is a peer's list of the cluster's members, with one record for each. Views are
- * immutable, and each change makes a new one, with a new `ViewHashes`. That has its root hash at
- * once. For the branch hashes it only notes the change, as a *delta* on the previous object, and
- * computes them when they are asked for.
+ * immutable, and each change makes a new one, with a new `ViewHashes`. The root hash is computed at
+ * once. The branch hashes are computed only on demand, because most views are replaced before
+ * anybody needs them. Until then, the new object only stores the change, as a *delta* on the
+ * previous object.
  */
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
@@ -43,12 +45,14 @@ interface Delta {
 const DELTAS_MAX = 64
 
 /**
- * Immutable sums over member records. The total is updated eagerly. Branch sums are lazy, because
- * most views are replaced before they are needed.
+ * The root hash (`#total`) and the branch hashes of one view.
  */
 export class ViewHashes {
   readonly #total: Readonly<SumWords>
-  /** Two words per branch at the maximum branch count. They are added up for smaller counts. */
+  /**
+   * The sum of each of the `viewBranchesMax` branches, as its high and its low word. For a tree
+   * with fewer branches, `branchDigests` adds several of these sums together.
+   */
   #words: Uint32Array | undefined
   #delta: Delta | undefined
 

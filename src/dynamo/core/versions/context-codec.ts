@@ -2,9 +2,10 @@
  * Encodes dots and causal contexts as bytes, in their canonical form. `record-codec.ts` encodes the
  * records that contain them.
  *
- * A *dot* names one write by its actor and a counter. A context is a version vector, plus the
- * *loose* dots that lie beyond a gap in it. Each entry of the vector also has a *stamp*, a logical
- * time that decides which entries are truncated first.
+ * A *dot* names one write by its actor and a counter. A context is a version vector, plus *loose*
+ * dots. If it has an actor's writes 1, 2 and 5, the vector says 2, and write 5 is a loose dot. Each
+ * entry of the vector also has a *stamp*, a logical time. When a context gets too many entries,
+ * those with the lowest stamps are dropped.
  *
  * The fields of a context are 1 for the actors, 2 for their counters, 3 for their stamps, and a
  * repeated 4 for each loose dot.

@@ -5,8 +5,8 @@
  *
  * Normally a returning peer learns the missed deletes from *graves*, the records of
  * garbage-collected tombstones (`replica/graves.ts`). But earlier releases wrote no graves, and old
- * graves are evicted. In those cases the peer drops its old copies and fetches them again. It does
- * so only for partitions of which another owner is known to have had all its copies
+ * graves are evicted. In those cases the peer drops its old copies and fetches them again. It drops
+ * the copies of a partition only if another owner is known to have once held all of those copies
  * (`vouchers.ts`).
  *
  * Copies with a hint are kept, because an owner has yet to get them. Writes that were coordinated
@@ -32,7 +32,10 @@ import { updateAll } from '../replica/row-walk.ts'
 interface Extent {
   readonly keptFrom: number
   readonly partitions: ReadonlySet<number>
-  /** Every put that was coordinated here up to this cluster time has its copies or its hints. */
+  /**
+   * Each put that this peer coordinated up to this cluster time is safe: the other owners have it,
+   * or hints for them are stored.
+   */
   readonly confirmedMs: number
 }
 
@@ -57,7 +60,8 @@ function discardCopy(
   const { epoch, record } = row
   const kept: Effect = { kind: 'report', event: { type: 'key-kept', key } }
   if (!extent.partitions.has(partitionOfKey(routing.ring(), key))) return { row, then: [kept] }
-  // A write that was coordinated here since `confirmedMs` may have neither copies nor hints yet.
+  // A write that was coordinated here since `confirmedMs` may have neither reached the other owners
+  // nor got its hints. Such a write is recognised by its dot, whose actor has this copy's epoch.
   const mayBeOnlyHere = record.siblings.some(
     ({ dot, clusterMs }) => epochOf(dot.actor) === epoch && clusterMs >= extent.confirmedMs
   )

@@ -121,8 +121,11 @@ export function confirmedRecord(
 
 /**
  * The part of a claimed context that counts: the client's own dots, and those that `held` has. A
- * context is a version vector plus *loose* dots, which lie beyond a gap. Each actor's *stamp* is
- * its logical time of last activity, and is capped too.
+ * context is a version vector plus *loose* dots, which lie beyond a gap.
+ *
+ * Each actor also has a *stamp*, the logical time of its last activity. A context that grows too
+ * long keeps only the actors with the highest stamps. So the claimed stamps are capped too, or
+ * forged ones could push the real actors out.
  */
 function confirmedContext(
   client: PeerId,
@@ -148,7 +151,9 @@ function confirmedContext(
 
 /**
  * `writes` are those that a client's write claims to supersede, each a request id with a dot. If no
- * `known` context confirms such a dot, it is replaced by the placeholder `unconfirmedDot`.
+ * `known` context confirms such a dot, it is replaced by the placeholder `unconfirmedDot`. The
+ * other placeholder, `unknownDot`, is left as it is: it stands for a write that is known only by
+ * its request id, and so names no real dot.
  *
  * Cleaning the context alone is not enough, because a context is later built from these dots: for a
  * retry, and for a record that travels in parts. A forged dot would get into a context that way.

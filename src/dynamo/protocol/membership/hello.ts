@@ -55,8 +55,9 @@ export interface Greeting {
   readonly backupAgeMs?: number
   /**
    * A restore loses the writes between its backup and itself. This lists those spans for the recent
-   * restores: the age of a backup, the age of its restore, the age of the next backup, and so on.
-   * The last span ends at `restoredAtMs`. See `lostSpansMs` in `store/support/restore-mark.ts`.
+   * restores, oldest first, as ages: that of a backup, that of its restore, that of the next
+   * backup, and so on. The list ends with the latest backup, because the time of its restore is in
+   * `restoredAtMs`. See `lostSpansMs` in `store/support/restore-mark.ts`.
    */
   readonly lostAgesMs?: readonly number[]
   /** The negotiated wire version, once the hello is accepted. */
@@ -183,6 +184,7 @@ export function validateHello(
         }
       }
     }
+    // The last argument is a record whose ticket is verified already, as this one's was above.
     checkMember(member, own, verifier, member)
     return {
       greeting: { ...hello.greeting, version: Math.min(hello.versionMax, protocolVersions.max) }

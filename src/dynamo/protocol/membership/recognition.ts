@@ -7,11 +7,11 @@
  *
  * A server's view keeps the records of other servers, even of those that have left the cluster. So
  * if two views have no server in common, they belong to two different clusters. Before a device
- * takes the record of an unknown server, it asks the sender about the servers that it knows. The
- * device takes the cluster for rebuilt if three things hold: the sender knows none of those
- * servers, the sender reaches a server of its own, and the device reaches none of the old ones. The
- * device then forgets the members that it cannot reach. It keeps its copies and writes, and joins
- * like a newcomer.
+ * takes the record of an unknown server, it sends the ids of its own servers to that record's
+ * sender, and asks whether the sender knows any of them. The device takes the cluster for rebuilt
+ * if three things hold: the sender knows none of those servers, the sender reaches a server of its
+ * own, and the device reaches none of the old ones. The device then forgets the members that it
+ * cannot reach. It keeps its copies and writes, and joins like a newcomer.
  *
  * Nobody is evicted. If the old servers turn up after all, they meet the device, and the two
  * clusters become one.
@@ -77,8 +77,9 @@ export class Recognition extends Machine<RecognitionDependencies> {
   }
 
   /**
-   * Returns true for a gossiped record of an unknown server, while this device reaches none of its
-   * own servers. Gossip has no sender that it could ask.
+   * Returns true if a gossiped record must be ignored: it is of an unknown server, and this device
+   * reaches none of its own servers. The record may then be from a rebuilt cluster, and with gossip
+   * the device has no sender to ask.
    */
   ignores(record: MemberRecord): boolean {
     if (!this.#isUnknownServer(record) || !this.#isDevice) return false
@@ -104,7 +105,8 @@ export class Recognition extends Machine<RecognitionDependencies> {
 
   /**
    * True if these records may be merged without asking their sender about its cluster. A device
-   * asks only when it knows servers, and a peer that is none of them tells it of an unknown server.
+   * asks only if all of this holds: the records include an unknown server, the device already knows
+   * some servers, and the sender is neither one of those nor recognised yet.
    */
   #mayMergeUnasked(from: PeerId, records: readonly MemberRecord[]): boolean {
     const { membership } = this.dependencies

@@ -15,8 +15,8 @@ import { flow } from './room-flow.ts'
 import { presenceMs } from './visitor-table.ts'
 
 /**
- * Least time between two batches. It is below 100 ms, so that none of ten updates a second is
- * skipped.
+ * The least time between two batches. It is below 100 ms, so that readers see every state of a
+ * visitor who publishes ten times a second.
  */
 const batchEveryMs = 80
 /**
@@ -38,8 +38,8 @@ export interface Reader {
   /** The version that it has once all batches have arrived. */
   sentVersion: number
   /**
-   * The unacknowledged batches. Each has the version that it leads to, its share of the window, and
-   * the time from which it may be sent again.
+   * The unacknowledged batches. Each has the version that it leads to, its approximate size in
+   * bytes (`cost`), which counts against the window, and the time from which it may be sent again.
    */
   underWay: readonly { readonly to: number; readonly cost: number; readonly dueMs: number }[]
 }

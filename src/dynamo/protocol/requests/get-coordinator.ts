@@ -3,10 +3,10 @@
  * for the other replies, and then starts read repair.
  *
  * One owner is asked for the values: this peer, or the fastest. The others send *digests*, which
- * are their records with only the sizes of the values. If the merged record then has a sibling
- * whose value nobody has sent, that value is fetched in a second step. That happens when the first
- * owner was stale, and always for a large record. The values are fetched one message at a time,
- * each from one peer.
+ * are their records with only the sizes of the values, unless those values are tiny. If the merged
+ * record then has a sibling whose value nobody has sent, that value is fetched in a second step.
+ * That happens when the first owner was stale, and always for a large record. The values are
+ * fetched one message at a time, each from one peer.
  *
  * The base class `QuorumRead` asks the peers and counts their replies. A *dot* is the id of one
  * sibling, and the *holders* of a sibling are the peers whose replies list it.
@@ -89,8 +89,8 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   protected request(id: number, peer: PeerId): Message {
     const { key, known } = this.asked
     // The hash of `known` lets a peer with the same record leave out its values. The last argument
-    // asks for a digest. It is true for all owners but the one that is to send the values, and
-    // false for a fallback.
+    // asks for a digest. All owners but `#valuesFrom` are asked for one. A fallback is always asked
+    // for its values.
     return fetchOf(
       id,
       key,
@@ -102,6 +102,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   protected addReply(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
     if (this.#discounted.includes(from)) return
     if (record !== undefined) {
+      // `'handoff'` says that the sender passes on a stored copy, and not a new write of its own.
       this.dependencies.equivocations.check(
         { peer: from, as: 'handoff' },
         this.asked.key,

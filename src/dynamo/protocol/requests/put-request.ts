@@ -124,9 +124,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** True if a coordinator vanished without an answer, or replicated before its own disk failed. */
   #mayHaveWritten = false
   /**
-   * The refusal with which the put fails, unless a coordinator still acknowledges it. After
-   * `quorum` or `too-many-siblings`, a second owner is asked first, so that one malicious owner
-   * cannot block the put. `list-full` and `rejected` end the put at once (`#onAnswer`).
+   * The refusal that the caller gets if the put fails. `list-full` and `rejected` are stored here,
+   * and fail the put at once (`#onAnswer`). `quorum` and `too-many-siblings` are stored here while
+   * a second owner is asked, so that one malicious owner cannot block the put. If that second owner
+   * acknowledges the put, it succeeds after all.
    */
   #decisiveRefusal: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   /**
@@ -239,10 +240,11 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** Stops waiting. A write that has begun goes on. */
   end(): void {
     // An attempt that has no answer may still reach an owner much later, and look like a new write
-    // there. So `announceStray` tells the owners to remember the put's request id for longer. The
-    // same holds for an attempt of an earlier call, whose page may have closed before it could tell
-    // the owners. The outbox sets `notHere: 'ever'` when it sends a write again (see
-    // `#chooseCoordinator`), so that value shows that there was such a call.
+    // there. So `announceStray` tells the owners to remember the put's request id for longer.
+    //
+    // It does so too if the outbox is sending this write again, which `notHere: 'ever'` shows (see
+    // `#chooseCoordinator`). An attempt of the earlier call may still be on its way, and that
+    // call's page may have closed before it could tell the owners.
     const wasSentBefore = this.put.notHere === 'ever'
     if (this.#isUncertain || this.#state === 'coordinating' || wasSentBefore)
       announceStray(this.dependencies, this.put)
@@ -539,14 +541,16 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    */
   #onAnswer(from: PeerId, answer: PutAnswer): void {
     const { status, reason } = answer
+    // The argument `true` is `mayHaveHappened`, which always holds for an acknowledged write.
     if (status === 'ok') return this.#settle(from, answer, true)
     this.#hedgeTimer?.stop()
     if (status === 'declined') return this.#onDeclined(from)
     if (status === 'expired') return this.#onTimer()
     this.#mayHaveWritten ||= mayHaveLeftWrite(answer)
     // These two refusals are final, and no second owner is asked. After `list-full`, another owner
-    // may not have the list's latest items yet, and would take one too many. Before `rejected`, the
-    // coordinator has read from the other owners itself.
+    // may not have the list's latest items yet, and would take one too many. `rejected` comes from
+    // the app's validator, and the coordinator has already checked it against a read from the other
+    // owners.
     if (status === 'list-full' || status === 'rejected') this.#decisiveRefusal = { from, answer }
     // The put fails here after one of those two. It also fails if this refusal, of whatever kind,
     // comes after `#confirmRefusal` has kept a first one in order to hear a second owner.
@@ -580,8 +584,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (this.#isPipelined || ++this.#declines > this.#owners.length)
       this.#latestRefusal = { status: 'declined', reason: undefined }
     else this.#tried.delete(by)
-    // If the owner that declines was the last to be asked, any other open attempt is older, and had
-    // been given up for late. The put does not wait for it.
+    // If the owner that declines was the last to be asked, any other open attempt is older. The put
+    // has already moved on from that attempt because its answer was late, and does not wait for it.
     if (this.#attempts.length === 0 || by === this.#lastForwardedTo) this.#tryNextCoordinator()
   }
 
@@ -591,9 +595,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#decisiveRefusal = { from, answer }
     if (from === routing.self) return this.#fail()
     if (this.#attempts.length > 0) return
-    // A client's refusal may come from its *gateway*, the server that forwards its messages, while
-    // that server is cut off. The client has dialled the owners itself by now, so those whose
-    // connections had ended may be tried again.
+    // A client may get this refusal from its *gateway*, the server that forwards its messages,
+    // because that server is cut off from the other owners. The client's connections to those
+    // owners have ended too, but it has since dialled them directly. So they may be tried again.
     for (const peer of this.#disconnected) if (peer !== from) this.#tried.delete(peer)
     const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
     const isOwner = next !== undefined && ownersOf(routing, this.put.key).includes(next)

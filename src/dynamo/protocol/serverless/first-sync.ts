@@ -2,9 +2,10 @@
  * Tracks whether a full replica has finished its first download, and when it last had all that
  * another member had. Until that download ends, its lists are reported as incomplete.
  *
- * The difficulty is to know who must download from whom. Ada, who founded the group, may open the
- * same link as her friend Ben, so a device need not know whether it is the newcomer. The rule is
- * that the replica with fewer keys is the newcomer, and downloads from the larger one:
+ * The difficulty is to know who must download from whom. Ada has founded the group, and Ben joins
+ * it. Both may open the very same link, so their devices cannot always tell which of them is the
+ * newcomer. So the rule is that the replica with fewer keys is the newcomer, and downloads from the
+ * larger one:
  *
  * 1. A new replica's *origin*, the name of the data set that it holds, is its own replica id.
  * 2. A Merkle exchange begins with the sender's origin and number of keys (`SyncSource`).
@@ -161,8 +162,13 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     if (source !== undefined && this.#storesAllWith(from)) this.receivedAll(source)
   }
 
-  /** Call when this peer has all that a member or a mailbox had. */
+  /**
+   * Call when this peer has all that a member or a mailbox had. That counts as a finished sync,
+   * unless this peer is still waiting for more than this source could give.
+   */
   receivedAll(source: SyncSource): void {
+    // A source that is still downloading has given only a part of the data. So this peer may have
+    // to await the same origin as that source does.
     if (source.awaited !== undefined) this.awaitIfLarger(source)
     const takesOrigin = this.#takesOriginOf(source)
     if (this.isPartial && !takesOrigin) return
@@ -195,6 +201,8 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     // were on the way, so that each took the other for the larger. Neither would ever finish
     // otherwise.
     if (awaited !== undefined && awaited !== this.#origin) return false
+    // The download is over if the source has the awaited origin. It is also over if the source
+    // counts as complete (`earlierOrigin`), or has at least as many keys as the awaited replica.
     return origin === this.#awaited.origin || origin === earlierOrigin || isAsLarge
   }
 

@@ -17,7 +17,10 @@ import { RepeatedTask } from './repeated-task.ts'
 import type { Subscriptions } from './subscriptions.ts'
 
 export interface CompanionDependencies {
-  /** For each group, a stored row with the waiting notice, and whether the user wants notices. */
+  /**
+   * For each group, its *entry*: a stored row with the waiting notice, and whether the user wants
+   * notices.
+   */
   readonly entries: Entries
   /** Stores and sends each group's waiting notice. It is not the peer's outbox of writes. */
   readonly outbox: NoticeOutbox
@@ -38,10 +41,10 @@ export class PeerCompanion {
   readonly #sending: RepeatedTask
   readonly #renewing: RepeatedTask
   /**
-   * The relays whose mailboxes work, which are the only ones that get a notice. With the option
-   * `people`, a mailbox counts as working only after the peer has checked that the group has no
-   * newer link. So once Ada has removed Ben, no notice is sent under the old link, where he could
-   * read it.
+   * The relays whose mailboxes work, which are the only ones that get a notice. In a group whose
+   * owner can remove people (the option `people`), a mailbox counts as working only after the peer
+   * has checked that the group has no newer link. So once Ada has removed Ben, no notice is sent
+   * under the old link, where he could read it.
    */
   #relays: readonly string[] = []
   /** The value of `#relays` at the last renewal, sorted and joined into one text. */
@@ -146,9 +149,9 @@ export class PeerCompanion {
   }
 
   /**
-   * Starts the work that a change of the group's *entry* calls for, which is the stored row with
-   * the user's wish and the waiting notice. The call `subscribe` makes only one attempt, and this
-   * tab then retries until the subscription succeeds.
+   * Is called when the group's entry has changed, and sends a notice that waits there. If the user
+   * has just turned notices on, it also starts a renewal: the app's call of `subscribe` tries the
+   * relays only once, and the renewal retries until the subscription succeeds.
    */
   async #entryChanged(): Promise<void> {
     const entry = await this.#dependencies.entries.read(this.group)

@@ -31,7 +31,10 @@ export interface StoredEdit {
   readonly key?: string | undefined
   /** The value, in base64url. A delete has none. */
   readonly value?: string | undefined
-  /** The dot of the original write, as `actor:counter`. It names only that one write. */
+  /**
+   * The dot of the original write, as `actor:counter`. Unlike an entry of a vector clock, it does
+   * not cover that actor's earlier writes.
+   */
   readonly dot: string
   /** The request id of the original write. */
   readonly request: string
@@ -90,6 +93,7 @@ const groupIdOf = ({ firstCluster, cluster }: Invite): string =>
 
 /** Names an edit by its content, so that a forged edit cannot take the id of a real one. */
 export function editIdOf({ place, request, value }: StoredEdit): string {
+  // The text that stands for a delete is not valid base64url, so no value can be equal to it.
   return idOf(`dynamesh edit 1 ${place} ${request} ${value ?? 'deleted!!'}`)
 }
 

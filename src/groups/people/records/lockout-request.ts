@@ -95,7 +95,8 @@ export function presentIdsOf(
     ...peopleIn(roster),
     ...cards.filter(card => card.link === link).map(({ person }) => person)
   ])
-  // Until a group has roles, its link names its one owner, who needs no roster and no card.
+  // Until a group has roles, it has one owner, whose id is in the link's field `roster`. That owner
+  // belongs to the group without an entry in the roster, and without a card.
   const isSoleOwner = (id: string): boolean => !withRoles && id === group.invite.roster
   const rankOf = (id: string): number =>
     isSoleOwner(id) ? roleRanks.owner + 1 : rankIn(roster, id)
@@ -112,7 +113,8 @@ export function presentIdsOf(
 export function knownRequests(group: KnownGroup): readonly LockoutRequest[] {
   const { lockoutRequests: known, keys } = membershipOf(group)
   const isListed = (id: string): boolean => roleIn(rosterOf(group), id) !== undefined
-  // An owner needs no request for her own lockout. So a request in her name comes from a thief.
+  // An owner who locks out a device of her own moves the group to a new link herself, and posts no
+  // request. So a request in her name comes from a thief.
   const isOwnId = (id: string): boolean => keys.some(key => key.id === id)
   return (known?.requests ?? []).filter(
     ({ oldIds }) =>

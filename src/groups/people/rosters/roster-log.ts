@@ -11,9 +11,12 @@
  * Each roster is one signed file of that log, a *segment*. A relay takes a segment only on top of
  * the segments that it was signed for. So an owner's rosters form an append-only log, of which each
  * device keeps a copy. A restored relay has a prefix of that log, and the device appends the rest.
- * It does the same for the *forwards*. Those are the registers that the group used before it got
- * another owner or other relays, and in which a member who has long been away still looks. `host`
- * gives this code the device's storage and its relays.
+ *
+ * The device also repairs the *forwards*, which are the registers that the group used before it got
+ * another owner or other relays. They still matter, because a member who has long been away looks
+ * for rosters there.
+ *
+ * The parameter `host` gives this code the device's storage and its relays.
  */
 import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
 import { membershipOf, ownersKeyOf, updateGroup, withMembership } from '../records/membership.ts'

@@ -19,7 +19,10 @@ export interface Outgoing {
   readonly signal: AbortSignal
 }
 
-/** The command's end of a call. Each method sends the request, so a format uses only one. */
+/**
+ * The command's end of a call. Each method sends the request, and reads the answer in its own way.
+ * So a format must call only one of them.
+ */
 export interface Incoming {
   body(): Promise<Uint8Array>
   lines(): AsyncIterable<string>
@@ -212,7 +215,7 @@ export function sendJson(response: ServerResponse, value: unknown): void {
 
 /**
  * A stream that has already begun cannot turn into an error: it ends without its last line, which
- * the client notices.
+ * the command notices.
  */
 export function sendError(response: ServerResponse, error: StoreError): void {
   if (response.headersSent) {

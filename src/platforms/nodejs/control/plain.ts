@@ -90,7 +90,10 @@ export function decodeGetResult(frame: Uint8Array): GetResult {
   }
 }
 
-/** Siblings as plain data, and their values apart. */
+/**
+ * Splits siblings into their metadata, for a frame's head, and their values, which follow the head.
+ * The metadata's `bytes` is the length of the value, or `null` for a delete.
+ */
 export function encodeSiblings(
   siblings: readonly SiblingInfo[]
 ): readonly [plain: readonly PlainSibling[], values: readonly Uint8Array[]] {
@@ -152,6 +155,7 @@ export function parseResult<Result extends { readonly context: Uint8Array } = Pu
   return { ...plain, context: contextOf(plain) } as unknown as Result
 }
 
+/** Converts a result that has a `key`, which becomes base64url. */
 export function plainKeyed(info: KeyInfo | KeyPlacement): Plain {
   return { ...info, key: toBase64Url(info.key) }
 }

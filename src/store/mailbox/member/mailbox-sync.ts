@@ -6,9 +6,10 @@
  *
  * An append that the relay announces (*news*) starts a round that only merges. Members who are
  * online also get each other's edits directly, often before the mailbox has them. If news started
- * an upload too, all of them would upload those same edits at each append. A failure starts a
- * backoff, which ends early with an own edit, with the network's return, and when the page is
- * hidden or stops.
+ * an upload too, all of them would upload those same edits at each append.
+ *
+ * A failed round is retried after a backoff. The backoff ends early if this device makes an edit,
+ * if the network returns, or if the page is being hidden or closed with edits still to upload.
  *
  * An append is a compare-and-swap on the *listing*, the names of the mailbox's segments. A member
  * who loses that race has a *conflict*, and then queues at the relay for a *turn* to append.
@@ -168,9 +169,9 @@ export class MailboxSync {
    */
   pollIfDue(): void {
     if (this.#listedWallMs === undefined || this.#isInRound) return
-    // After an import, or a sync with a member who is online, this replica may know that it has all
-    // of the group's data, although no entry has changed. An upload then marks the mailbox as
-    // *whole*, which says that the mailbox has all of that data too.
+    // A mailbox is marked as *whole* once it is known to have all of the group's data. This replica
+    // may learn that without any entry changing, as after an import or a sync with a member who is
+    // online. No change starts an upload then, so one is started here, to set the mark.
     if (this.#state === 'synced' && canMarkWhole(this.#exchange)) this.#scheduleUpload()
     const ageMs = Math.abs(this.#exchange.run.clock.wallMs() - this.#listedWallMs)
     const hasMissedPoll = ageMs >= 2 * syncMs.poll
@@ -210,6 +211,7 @@ export class MailboxSync {
     if (isErased) this.#setState('erased')
   }
 
+  /** True while this device has writes of its own that no mailbox has yet. */
   get #hasOwnEdits(): boolean {
     return !this.#exchange.run.ringPeer.unshared.areAllInMailbox
   }

@@ -8,7 +8,8 @@
  *
  * That order matters, because an app *moves* an item by a put of one key and a delete of another.
  * If Ada's delete reached the mailbox without her put, Ben would lose the item. So a delete waits
- * for the puts before it. The one exception is a full mailbox (see `#freeSpace`).
+ * for the puts before it. Only when the mailbox is full may a delete get ahead, in order to make
+ * space (see `#freeSpace`).
  *
  * A *place* identifies an entry by its ring position. A segment's entry is *live* until a later
  * segment replaces it, and is *garbage* after that. The relay cannot read the entries, so the
@@ -141,10 +142,11 @@ export class Upload {
    * Call when the relay has refused `batch` because the mailbox is full. Returns true if the batch
    * is stored after all or some garbage is gone, so that the upload can go on.
    *
-   * Space is freed by uploading replacements and deletes, which turn old entries into garbage. Here
-   * a delete may get ahead of an earlier put. So nothing is done unless all pending values will fit
-   * once the garbage is gone. Otherwise the mailbox could end up with the delete of a move, and
-   * without space for its put.
+   * The batch is first tried again with the reserve. If that is refused too, a segment with garbage
+   * is rewritten. Its entries are sent as the replica has them now, so a pending delete among them
+   * gets ahead of the earlier puts. So nothing is done unless all pending values will fit once the
+   * garbage is gone. Otherwise the mailbox could end up with the delete of a move, and without
+   * space for its put.
    */
   async #freeSpace(batch: readonly EntryRef[], refusal: Refusal): Promise<boolean> {
     const { known } = this.#exchange
@@ -186,7 +188,10 @@ export class Upload {
     return entries
   }
 
-  /** Appends the entries as they are now. Those that have to wait become dirty again. */
+  /**
+   * Appends the entries as the replica has them now. A delete that may have to wait for a put is
+   * left out, and becomes dirty again.
+   */
   async #append(
     refs: readonly EntryRef[],
     { usesReserve }: { readonly usesReserve: boolean }

@@ -20,7 +20,10 @@ import { inspect } from './inspect.ts'
 
 /** Members that are asked at the same time. */
 const askedMax = 16
-/** Keys of one part come first in a storage, and the lists begin after this key. */
+/**
+ * Each key of a list begins with the byte 0xff, and no text does. So in a storage, the plain keys
+ * come before this key, and the lists after it.
+ */
 const beforeLists = Uint8Array.of(0xff)
 
 export type NameKind = 'lists' | 'keys'
@@ -91,8 +94,9 @@ function endOfPage(
 
 /**
  * Yields the lists, or the plain keys, that a grant for `prefix` covers. For lists, the scan seeks
- * the prefix once for each length of name. `rest` matches what may follow the prefix. By default
- * that is a separator or nothing, as for a grant.
+ * the prefix once for each length of name. `rest` is the pattern that the remainder of a name must
+ * match. The default is the rule of grants: the prefix is the whole name, or is followed by `:` or
+ * `/`. So `user:4` covers `user:4/cart`, but not `user:42`.
  *
  * @throws `ERR_READ_QUORUM` if some names may be missing
  */

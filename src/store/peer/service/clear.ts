@@ -40,6 +40,7 @@ export async function clearLists(
   { call, ...request }: CheckedRequestOptions,
   beforeDeletes?: BeforeDeletes
 ): Promise<ClearResult> {
+  // `call` identifies the tab's call, and is the same each time that the tab sends it.
   const { deduplication } = peer.outbox
   if (call?.isRepeated === true) {
     await deduplication.load()
@@ -71,9 +72,9 @@ export async function clearLists(
       do {
         const page = await read(list, next, pageItems)
         peer.run.calls.advanced()
-        // `call` names the tab's call. Other writes store their deduplication record in the same
-        // commit as their data, so it proves that they are complete (`../tabs/README.md`). A clear
-        // takes many commits, so its record can only say that it has begun.
+        // Other writes store their deduplication record in the same commit as their data, so it
+        // proves that they are complete (`../tabs/README.md`). A clear takes many commits, so its
+        // record can only say that it has begun.
         if (call !== undefined && deduplication.own(call) === undefined)
           await deduplication.begin(call)
         if (beforeDeletes !== undefined) {
@@ -83,10 +84,11 @@ export async function clearLists(
         const deletes = page.entries.map(async ({ key, context }) => {
           if ((await peer.requests.delete(key, context, request)).existed) deleted++
         })
-        // All deletes of the page end before an error is thrown, so that nothing goes on behind the
-        // caller's back.
+        // All deletes of the page end before an error is thrown, so that none is still running when
+        // the caller learns of the failure.
         await Promise.allSettled(deletes)
         await Promise.all(deletes)
+        // `'kept'` means that the page came from this device's own copies, and not from the owners.
         hasReadLocalCopy ||= page.from === 'kept'
         next = page.next
       } while (next !== undefined)

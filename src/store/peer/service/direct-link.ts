@@ -116,12 +116,11 @@ export class DirectLink implements EngineLink {
       caller: CallerOf<Name>,
       ...input: readonly unknown[]
     ) => AnswerOf<Name>
-    // `restarting` is set while the peer restarts, and new calls must wait for that. Only a member
-    // restarts in this way, so the function that holds calls back is in `memberCode`, the
-    // separately loaded script that a client does without.
+    // A member may restart itself, for example to take a new identity. `restarting` is set
+    // meanwhile, and `heldCall` holds each new call back until the peer runs again. A client never
+    // restarts in this way, so that function is in `memberCode`, a script that only members load.
     const { restarting, memberCode } = this.#peer
     if (restarting === undefined || memberCode === undefined) return serve(caller, ...input)
-    // The peer is restarting, so the call is held back until it runs again.
     const call = (): unknown => serve(caller, ...input)
     const { answer } = callTable[name]
     return memberCode.heldCall(answer, restarting, call, this.options.logger) as AnswerOf<Name>

@@ -49,8 +49,8 @@ interface OpenUpdate {
   readonly decide: Decide
   /**
    * True if a closing page may combine this update with the key's previous update into one write.
-   * For that, this update must wait for the owners (the policy `'always'`), and its caller must
-   * have passed no request options.
+   * That is so if this update has the wait policy `'always'`, under which it waits for the owners'
+   * value, and its caller has passed no request options.
    */
   readonly isPlain: boolean
   /** Aborts when its call has ended. */
@@ -106,7 +106,9 @@ export class CarriedUpdates {
       // An earlier leader may have written the edit, or sent its draft, without asking this tab.
       numbered.requestId ??= requestId ?? draftId ?? shown?.requestId
     }
-    // Returns the callback for one leader. Each leader's first real round gets the same write.
+    // Returns the callback for one leader. Each leader's first real round gets the same write. A
+    // leader sends further real rounds if concurrent writes have left siblings to merge, and those
+    // run the function anew.
     const attempt = (): Decide => {
       let rounds = 0
       return async round => {

@@ -5,8 +5,9 @@
  * leader, that is, it refuses that leader's writes once a new one has opened it.
  *
  * After a site's data was cleared, tabs that were open before and tabs that are opened later no
- * longer share their locks, so two tabs can hold this one. The tab that is fenced then follows the
- * other. It keeps its lock, so that no tab that waits for it starts a third peer.
+ * longer share their locks, so two tabs can hold this one. The fenced tab then follows the other
+ * one, but keeps its own lock. If it released that lock, a tab that is waiting for it would start a
+ * third peer.
  *
  * A *term* is one tab's time as the leader. Time is counted in *ticks* of one second (`route.ts`).
  *
@@ -34,7 +35,9 @@ const silentTicksMax = 5
 /** The longest backoff after failed starts of the peer. It doubles up to so many ticks. */
 const backoffTicksMax = 30
 
-/** If a tick is this late, long work must be keeping it from running. */
+/**
+ * A tick that has not run for this long is overdue, probably because long work blocks its timer.
+ */
 const overdueTickMs = 1.25 * tickMs
 
 export type TermEvents = Pick<
@@ -51,9 +54,9 @@ export interface Candidate {
   readonly clock: Clock
   readonly random: Random
   /**
-   * A *fingerprint* is a hash of a secret and of the options on which tabs must agree. A tab has
-   * one for each of its secrets, and tabs share a peer only if they have one in common. Both fields
-   * change when the group gets a new invite link.
+   * Returns the tab's cluster name and fingerprints, which both change when the group gets a new
+   * invite link. A *fingerprint* is a hash of a secret and of the options on which tabs must agree.
+   * A tab has one for each of its secrets, and tabs share a peer only if they have one in common.
    */
   identity(): { readonly cluster: string; readonly fingerprints: readonly string[] }
   /** The leader shares no fingerprint with this tab. `cluster` is the name of its cluster. */
@@ -72,7 +75,10 @@ export interface Candidate {
   failed(error: StoreError): void
   /** This tab cannot use the peer any more. */
   refused(error: StoreError): void
-  /** The peer has stopped for all tabs, as after `leave`. See {@link Term.ended}. */
+  /**
+   * The peer has stopped for all tabs, as after `leave`. `isForgotten` is true if its data was
+   * erased too, as at a sign-out. See {@link Term.ended}.
+   */
   ended(isForgotten: boolean): void
 }
 

@@ -54,9 +54,10 @@ interface CallOptions<Back> {
   /** Returns the callback through which the leader reaches the caller during one attempt. */
   readonly attempt?: () => Back
   /**
-   * Only for a write: returns the request id that an attempt may have used. That is `''` for a call
-   * that may have made many writes, and `undefined` if it cannot have written. `hasLostLeader` is
-   * true if a leader went away after it had got the call.
+   * Only for a write: returns the request id that an attempt may have used. A call that makes many
+   * writes, such as a batch or a clear, has no single id, and returns `''`. The result is
+   * `undefined` if the call cannot have written anything. `hasLostLeader` is true if a leader went
+   * away after it had got the call.
    */
   readonly requestId?: (hasLostLeader: boolean) => string | undefined
   /** Called before the call is sent again. It may change the input. */
@@ -224,10 +225,11 @@ export class OpenCalls {
     const answer = call.options.attempt?.()
     const back: AskedCaller['back'] = async question => {
       const answered = isCurrent() ? await answer?.(question) : undefined
-      // The call has failed or has lost its leader meanwhile, so this leader must not write the
-      // answer: an update whose caller was told of a failure must not be stored. The exception is a
-      // tab that has stopped. `CallerGone` tells the peer to finish the edit without its caller,
-      // also if this tab runs that peer itself.
+      // If the call has failed or has lost its leader meanwhile, this leader gets an error in place
+      // of the answer. Usually that is an abort, because an update whose caller was told of a
+      // failure must not be stored. But if this tab has stopped, the edit must not be lost. The
+      // error is then `CallerGone`, which tells the peer to finish the edit without its caller,
+      // even if that peer runs in this tab.
       if (!isCurrent()) throw this.#isClosed ? new CallerGone() : aborted(undefined)
       if (call.options.requestId !== undefined) this.#writeAdvanced(call)
       return answered
@@ -250,7 +252,7 @@ export class OpenCalls {
   /** Notes that a write has made progress: the caller has answered a question of the leader. */
   #writeAdvanced(call: OpenCall): void {
     // If this tab was frozen, the question itself may be hours old, and proves no recent progress.
-    // So a call that is too old already stays too old.
+    // So `sentMs` is renewed only while the call is still young enough to be sent again.
     if (!this.#isTooOld(call)) call.sentMs = this.#clock.wallMs()
     if (call.options.timeoutMs === undefined) call.waitedMs = 0
     call.progressMs = this.#clock.monotonicMs() + (call.options.commitMs ?? 0)
@@ -281,6 +283,7 @@ export class OpenCalls {
 
 /** True for a write that a leader which has gone may have executed. */
 function mayHaveWritten({ options }: OpenCall): boolean {
+  // The argument is `hasLostLeader`.
   return options.requestId?.(true) !== undefined
 }
 

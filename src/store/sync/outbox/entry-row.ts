@@ -74,14 +74,17 @@ const fields = {
   clusterMs: uint(16),
   /** The write's dot, if a read or a feed has shown the write before it was acknowledged. */
   echo: nested(17, 'Dot', writeDot, readDot),
-  /** True if the owners knew the write already, and no read has shown since what became of it. */
+  /**
+   * True if the write was sent again, and the owners had it already. Such an acknowledgement does
+   * not say what the key holds now, so the flag stays set until a read shows that.
+   */
   isUnreadRepetition: bool(18),
   series: list(hex<RequestId>(19, identifierBytes.request)),
   /** The validation error. It is only in the row of a write that a model has rejected. */
   words: optionalBytes(20, frameBytesMax)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
-/** Rows are encoded one at a time and then copied, so small ones share a buffer. */
+/** A buffer that is used again for each small row: the row is encoded into it, and copied out. */
 const scratch = {
   codec: codecOf('an entry of the outbox', fields),
   out: new Writer(),

@@ -11,8 +11,9 @@
  * A *span* is an interval of keys. It is *loaded* once the disk's items in it are in memory, and
  * *followed* while the source brings its changes. A *name* is a key as a string.
  *
- * The methods from `confirmed` to `replicaStored` implement `ViewWatch`, which documents them. By
- * them the local view asks the watch for a key, and tells it of this peer's reads and writes.
+ * The methods from `confirmed` to `replicaStored` implement `ViewWatch`, which documents them. The
+ * local view calls them to look up a key in this watch, and to tell the watch of this peer's reads
+ * and writes.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
@@ -34,7 +35,10 @@ import type { WatchedPeer } from './watched-peer.ts'
 
 export class ListWatch implements ViewWatch {
   readonly watched: WatchedList
-  /** The watches of single keys that copy their item from this list, by the item's name. */
+  /**
+   * A watch of a single key can take its value from this list. Each such watch has a callback here,
+   * under the item's name, by which it learns of changes.
+   */
   readonly itemListeners = new Map<string, () => void>()
   readonly #peer: WatchedPeer
   #source: ListSource
@@ -172,6 +176,8 @@ export class ListWatch implements ViewWatch {
   confirmed(key: Uint8Array): WholeRecord | undefined {
     const name = toMapKey(key)
     const item = this.watched.items.all.get(name)
+    // The key's state is known if the source or the disk has given its whole record. It is also
+    // known if the source is up to date for this key: an item that is missing then does not exist.
     return item?.sourceRecord !== undefined || this.#source.isCurrent(name)
       ? (item?.record ?? emptyRecord)
       : undefined
@@ -294,8 +300,8 @@ export class ListWatch implements ViewWatch {
 
   /**
    * Drops the items that no window needs from memory. In a chat, each new message pushes an old one
-   * out of the window. So that a message costs little, nothing is dropped until the list has twice
-   * the needed items, plus `smallListMax`.
+   * out of the window. Trimming after each message would be expensive, so nothing is dropped until
+   * the list has twice the needed items, plus `smallListMax`.
    */
   #trim(): void {
     const { visibleCount } = this.watched
