@@ -28,7 +28,8 @@ let round: Promise<boolean> | undefined
 
 /**
  * Registers these storages for eviction, and installs `retrying` as the hook through which this
- * page's writes to IndexedDB go.
+ * page's writes to IndexedDB go. `owner` names the caller, whose later call replaces its earlier
+ * one.
  */
 export function giveWayAtFullDisk(owner: string, storages: () => Promise<readonly string[]>): void {
   storagesByOwner.set(owner, storages)
@@ -66,6 +67,8 @@ async function evict(bytes: number): Promise<boolean> {
   const { usage = 0, quota = Infinity } = await estimate()
   const victims = await leastRecentlyUsed(bytes + Math.max(usage - quota, 0))
   if (victims.length === 0) return false
+  // Chromium keeps a deleted blob on the disk while the page has a `Blob` that was read from it,
+  // even one that is only garbage. This forces a garbage collection.
   releaseStaleBlobs()
   for (const name of new Set(victims.map(victim => victim.name))) {
     const paths = victims.filter(victim => victim.name === name).map(({ row }) => row.path)

@@ -27,9 +27,9 @@ const buildPauseMs = 250
 const sleepMsMax = 3_600_000
 
 /**
- * One run of a live query. `read` caches the entries that it has read from one run to the next, and
- * `before` is the state that is shown now. The result's `changesAt` is the time at which an expiry
- * may change the result.
+ * One run of a live query. `read` is a cache of entries, which lasts from one run to the next.
+ * `before` is the state that is shown now. The result's `changesAt` is the time at which an entry's
+ * expiry may change the result.
  */
 export type LiveQuery<Value, State> = (
   running: RunningIndex<Value>,

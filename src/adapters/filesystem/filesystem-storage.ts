@@ -6,8 +6,7 @@
  *   flush (see group-commit.ts). On macOS the engine calls `fsync`, which leaves the data in the
  *   drive's cache: a power cut can lose the last writes there.
  * - Each row's key and value count towards `bytesMax`. A *batch* is the operations of one `write`
- *   call, and a `CommitPlan` decides which batches of a commit fit. A row's `text` is its key as a
- *   string, for use in maps.
+ *   call, and a `CommitPlan` decides which batches of a commit fit.
  * - The operating system's file lock keeps other processes out and goes away with its process,
  *   however that ends; a second opener within the same process is refused by storage-folder.ts.
  * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and once the caller
@@ -139,7 +138,10 @@ class FilesystemStorage implements Storage {
   #opening: Promise<LevelEngine> | undefined
   /** True after a failed write, until the engine was opened again. */
   #mustReopen = false
-  /** False if the files are the very ones that the last clean close has left behind. */
+  /**
+   * True if the files may be a copy, such as a restored backup. That is ruled out only if they are
+   * the very files that the last clean close has left behind.
+   */
   #mayBeCopy = true
   #bytes = 0
   /** How often the engine has repaired or skipped data since `open`. Rows may be lost then. */
@@ -380,7 +382,10 @@ class FilesystemStorage implements Storage {
     }
   }
 
-  /** The plan admits each batch that fits the limits, and collects the admitted operations. */
+  /**
+   * The plan admits each batch that fits the limits, and collects the admitted operations. In its
+   * callbacks, `text` is a row's key as a string, for use in maps.
+   */
   #newPlan(engine: LevelEngine): CommitPlan {
     const storedBytesOf = (key: Uint8Array, text: string): number => {
       const bytes = this.#sizes.get(text) ?? engine.rowBytes(key)
@@ -457,7 +462,9 @@ class FilesystemStorage implements Storage {
   }
 
   async #openEngine(): Promise<LevelEngine> {
-    // After a failed write the database may be gone, and reopening must not create a new one.
+    // After a failed write the database may be gone, and reopening must not create a new one. If
+    // there is no engine, an earlier attempt to reopen may have replaced some files, so only the
+    // folder itself is checked.
     if (this.#engine === undefined) this.#folderWatch?.assertFolder()
     else this.#folderWatch?.assertIntact()
     await this.#closeEngine()
@@ -466,6 +473,7 @@ class FilesystemStorage implements Storage {
     this.#absentRows.clear()
     const hasRows =
       this.#claim?.hasRows === true || (await findLevelFiles(join(this.#path, rowsFolder))).hasRows
+    // Only the first opening makes the thorough check, which reads every one of LevelDB's tables.
     const isFirstOpening = this.#folderWatch === undefined
     const repaired = hasRows ? await repairRows(this.#path, isFirstOpening) : undefined
     const engine = await LevelEngine.open(this.#path, !hasRows)

@@ -1,9 +1,11 @@
 /**
  * Gossipsub on one topic per cluster, for updates that may get lost.
  *
- * The settings matter in small clusters. By default gossipsub scores down peers that share an IP
- * address (a laptop with 14 tabs delivers nothing) and throws when nobody listens. Gossipsub's own
- * signatures are off, because the content of each message is already signed by its author.
+ * The settings matter in small clusters. By default, gossipsub lowers the score of peers that share
+ * an IP address, so that nothing is delivered among 14 tabs on one laptop. It also throws if a
+ * message is published while no other peer subscribes. Both defaults are turned off here.
+ * Gossipsub's own signatures are off, because the content of each message is already signed by its
+ * author.
  */
 import { gossipsub, StrictNoSign, TopicValidatorResult, type GossipSub } from '@libp2p/gossipsub'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -39,8 +41,8 @@ const unauthenticatedScore = -60
 /**
  * The score of a client. A negative score keeps it out of gossipsub's mesh, the few neighbours to
  * which each message is forwarded. A client forwards nothing, so there it would take the place of a
- * peer that does. No client needs to subscribe, but one that does still gets what this peer
- * publishes.
+ * peer that does. Clients have no need for gossip. If one subscribes all the same, this score still
+ * lets it get the messages that this peer itself publishes.
  */
 const clientScore = -1
 

@@ -27,9 +27,9 @@ export interface RelayOptions {
   /** True while there is a direct connection to the peer. */
   isConnected(peer: PeerId): boolean
   /**
-   * True while there is a WebRTC connection to the peer, whose remote address others may be unable
-   * to dial. libp2p would make that address part of the reservation, and fail. So the peer is not
-   * asked to relay while that connection lasts.
+   * True while there is a WebRTC connection to the peer. Such a connection may be *nameless*: it
+   * may have no remote address that others could dial. libp2p would build the reservation from that
+   * address, and fail. So the peer is not asked to relay while that connection lasts.
    */
   isNameless(peer: PeerId): boolean
 }

@@ -61,8 +61,9 @@ export class UserData {
   }
 
   /**
-   * Throws if the user has teams and the back end lacks the teams' rules. An erasure without those
-   * rules would leave her memberships in place, and would delete her files in teams.
+   * Throws if the user has teams and the back end lacks the teams' rules. Without those rules, an
+   * erasure could not take her out of her teams. Nor could it tell which of her files a team still
+   * needs (`#isShared`), so it would delete them all.
    */
   async mustBeReachable(): Promise<void> {
     const { peer, memberships } = this.#dependencies
@@ -200,7 +201,10 @@ export class UserData {
 }
 
 const anyItem = Uint8Array.of(0xff)
-/** The id of the entry whose shared text a log holds. Any key of the log gives it. */
+/**
+ * Returns the id of the entry whose shared text a log holds. That id is part of the log's name.
+ * `entryOfWrite` extracts it from a whole key, so the name is joined with an arbitrary item.
+ */
 const documentIdOf = (log: Uint8Array): Uint8Array | undefined =>
   entryOfWrite(itemKey(log, anyItem))
 

@@ -1,8 +1,9 @@
 /**
  * Makes the *history record* of a write, which is a row of the audit log. Normally the record is
  * committed atomically with the write. This code runs synchronously in the write's coordinator, so
- * it cannot wait for a read. If a record needs a read, it is left to the job queue, from which a
- * back end writes it a moment later (`README.md`).
+ * it cannot wait for a read. If a record needs a read, as when it extends an earlier record that is
+ * not in memory, it is left to the job queue, from which a back end writes it a moment later
+ * (`README.md`).
  *
  * A *burst* of keystrokes shares one record: the first keystroke makes it, and each further one
  * rewrites it. A burst ends after a pause, or when somebody else edits the entry.
@@ -94,6 +95,8 @@ export class HistoryRecorder {
     // can. So the record of a back end's write, which has no `grants`, is checked once it is
     // stored, and is deleted if its user or team has been erased.
     const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, audience)
+    // `staysCached` keeps the record in the replica's cache, where the next keystroke can rewrite
+    // it.
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
   }
 
@@ -110,8 +113,8 @@ export class HistoryRecorder {
     if (cached === undefined) return 'queue'
     const previous = anyJson.decode(cached) as HistoryRecord
     const [previousSortKey] = previous.last
-    // `last` names the record's last change. If that is not the burst's last keystroke, an earlier
-    // keystroke is still in the job queue, and this one must follow it there.
+    // The record must already have the burst's previous keystroke. If its last change is another
+    // one, that keystroke is still in the job queue, and this one must follow it there.
     if (previousSortKey !== sortKey) return 'queue'
     const extendedRecord = extended(previous, keystroke)
     const value = extendedRecord && encoded(extendedRecord)?.bytes

@@ -38,11 +38,11 @@ export class Shards {
   readonly #onChange: () => void
   readonly #ownerCache = new Map<string, string | undefined>()
   /**
-   * The other back ends. One that vanishes stays for a grace period, because a presence room is
-   * empty just after it has moved to another host.
+   * The other back ends. A presence room is empty just after it has moved to another host, although
+   * they all still run. So one that vanishes from the room stays here for a grace period.
    */
   readonly #others = new Map<string, BackEndState>()
-  /** The ids of the back ends that get shards, which are all that are not stopping. */
+  /** This back end's view: the ids of all back ends that are not stopping, and so get shards. */
   #members: readonly string[] = []
   #published: ShardState = { view: '', busy: '' }
   #areViewsEqual = false
@@ -82,7 +82,7 @@ export class Shards {
     if (this.#published.busy !== '') this.#publish()
   }
 
-  /** Computes the membership view from the room, publishes it, and checks whether all agree. */
+  /** Computes this back end's view from the room, publishes it, and checks whether all agree. */
   #rebalance(): void {
     const { environment, signal } = this.#dependencies
     if (signal.aborted) return

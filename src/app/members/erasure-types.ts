@@ -15,7 +15,8 @@ export interface EraseOptions {
   /** Changes nothing, and only says what would happen. @default false */
   readonly dryRun?: boolean | undefined
   /**
-   * Erases the last admin of a team whatever becomes of that team, as `dynamesh erase` does.
+   * Erases a team's last admin even where `erase` would otherwise fail with `ERR_CONFLICT` to
+   * protect that team. `dynamesh erase` does the same.
    * @default false
    */
   readonly force?: boolean | undefined
@@ -43,7 +44,7 @@ export interface Erasure {
   readonly ownEntries: number
   /** Files that the user has uploaded, and that are erased. */
   readonly files: number
-  /** Those that stay, in teams and public collections. */
+  /** Files that the user has uploaded, and that stay in teams and public collections. */
   readonly keptFiles: number
   /** Actions of the user that keep failing. They are given up, and may be partly done. */
   readonly stuckActions: number
@@ -72,8 +73,9 @@ export interface ServeUsersOptions {
   /** The result of `serveTeams`. @default the app has no teams and no private collections */
   readonly teams?: Pick<TeamServer, 'grantsOf'> | undefined
   /**
-   * Erases what only your app knows of, such as the user's account. It runs when the user is locked
-   * out, and before anything is deleted. It may run several times, and is repeated if it throws.
+   * Erases what only your app knows of, such as the user's account. It runs after the user has been
+   * locked out, and before anything is deleted. It may run several times, and is repeated if it
+   * throws.
    * @default none
    */
   readonly onErase?: ((user: string, tools: ErasingTools) => unknown) | undefined
@@ -94,8 +96,8 @@ export interface UserServer {
    * team would be deleted in an app whose users cannot found teams (`foundedMax` is 0).
    *
    * While one of a team's two admins is being erased, the other counts as the last admin, and
-   * cannot leave. So if both erase their accounts at the same moment, the second call can fail in
-   * that way.
+   * cannot leave. So if both erase their accounts at the same moment, the second call can fail with
+   * `ERR_CONFLICT`, in the two cases above.
    *
    * @example const { teams: left, stays } = await mesh.users.erase('ada', { entries: true })
    */

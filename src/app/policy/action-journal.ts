@@ -8,8 +8,8 @@
  * The action's effects are gone, and only this journal still has what she had entered.
  *
  * After a restore, `lost` looks for the journalled actions that are neither in their inbox nor
- * answered. It puts them back into the inbox with the field `lost`, which repeats the action's
- * name. A back end refuses such an action, so Ada sees it with its input, and can send it again.
+ * answered. It puts them back into the inbox, marked by the field `lost`. Such an action may have
+ * run already, so a back end refuses it. Ada then sees it with its input, and can send it again.
  *
  * A *sender* is one user on one device, and has one inbox.
  */
@@ -66,6 +66,7 @@ export class ActionJournal implements Journal {
     // The key of an inbox is `[list, sender]`.
     const sender = textOf(partsOf(key)?.[1] ?? key) ?? ''
     const keptAtMs = Math.floor(this.#environment.wallMs())
+    // An action without a name is left out, because a back end would only refuse it.
     const actions = actionsIn(value)
       .filter(({ name }) => name !== '')
       .map(({ id, order, name, input, retries }) => ({
@@ -85,8 +86,8 @@ export class ActionJournal implements Journal {
 
   /**
    * Returns the writes that put the actions without an answer back into their inboxes, marked as
-   * lost, or `undefined` if a read has failed. A back end refuses an action with that mark, unless
-   * the servers still have an earlier decision to accept or refuse it.
+   * lost, or `undefined` if a read has failed. If the servers still have their earlier decision
+   * about such an action, that decision stands. Otherwise a back end refuses it.
    */
   async lost(read: FreshRead): Promise<readonly KeyValue[] | undefined> {
     const rows = await (this.#rows ??= this.#load())
@@ -153,7 +154,11 @@ export class ActionJournal implements Journal {
 
 const latestFirst = (a: Row, b: Row): number => b.action.order - a.action.order
 
-/** Encodes an inbox that has these actions, marked as lost, with the oldest first. */
+/**
+ * Encodes an inbox that has these actions, marked as lost, with the oldest first. The mark's value
+ * is the action's name, because that is where readers of an inbox look for the name of a lost
+ * action.
+ */
 function inboxOfLost(latestToOldest: readonly Action[]): Uint8Array {
   const marked = latestToOldest.map(({ id, order, name, input, retries }) => ({
     id,

@@ -4,8 +4,9 @@
  * the change feed of their stored rows. It counts its own writes at once, and saves the counts a
  * moment later.
  *
- * An account's *row* consists of named *cells* (`stored.ts`). A cell is a last-write-wins pair of a
- * version and a number of bytes. An account's usage is the sum of these cells:
+ * An account is stored as one value in the cluster, which this file calls its *row*. A row consists
+ * of named *cells* (`stored.ts`). A cell is a last-write-wins pair of a version and a number of
+ * bytes. An account's usage is the sum of these cells:
  *
  * - `count`: the entries, as the last *recount* has found them by a scan.
  * - `+VERSION/SERVER`: what one server has added since the recount of that version.
@@ -15,8 +16,9 @@
  * through another. Each server writes a cell of its own, so neither overwrites the other, and the
  * usage is 1,500. The next recount gives `count` a new version, and the two cells no longer count.
  *
- * The cell `bound` has the quota, and `history` the bytes of the history records, which are not
- * part of the usage. Pages read only a *summary* with the total and the quota.
+ * Two more cells are not part of the usage: `bound` has the quota, and `history` has the bytes of
+ * the history records. Pages do not read the row, but only a *summary* with the usage and the
+ * quota.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -190,7 +192,7 @@ export class Ledger {
     // This server now forgets two kinds of its own cells:
     // - A `/USER` cell that has just been saved. Another server may later set it to 0, which drops
     //   it from the row. If this server still had its copy, its next save would bring the old count
-    //   back.
+    //   back. A cell that was set again during the save is a new object, and is kept.
     // - A `+VERSION/SERVER` cell of an earlier recount, which no longer counts.
     const remainingCells = Object.entries(account.localCells).filter(([name, cell]) =>
       isFilesCell(name) ? cell !== localCells[name] : !isOutdated(account.row, name)

@@ -58,6 +58,7 @@ export function configValues(
 
 function fieldValue(field: string, offset: number, node: Node, flags: Flags): FlagValue | Problem {
   const name = flagName(field)
+  // The name is converted back, so that only the spelling `wsPort` is accepted, and not `ws-port`.
   const flag = Object.hasOwn(flags, name) && fieldName(name) === field ? flags[name] : undefined
   if (flag === undefined)
     return {

@@ -121,8 +121,9 @@ export interface StoreErrorOptions {
 }
 
 /**
- * The error of every rejected call. Compare `code`, not the message, and not with `instanceof`
- * across packages.
+ * The error of every rejected call. Compare its `code`, because the message may change. Recognise
+ * it with {@link isStoreError}, because `instanceof` fails for an error from another copy of the
+ * package.
  */
 export class StoreError extends Error {
   override readonly name: ErrorClass

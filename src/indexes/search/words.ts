@@ -65,7 +65,10 @@ const zeroWidthBreaks = new RegExp(`\\u200b(?![${unspacedLetters}])`, 'gu')
 const wordOrEmoji =
   /[\p{L}\p{N}][\p{L}\p{N}\p{M}']*|\p{Extended_Pictographic}|\p{Regional_Indicator}{2}/gu
 
-/** A key has at most this many code points of a word, and of a run in a script without spaces. */
+/**
+ * The index stores a word under a *key*, which is the word cut to this many code points. A run in a
+ * script without spaces has shorter keys, but several of them (`keysOfText`).
+ */
 const keyLengthMax = { word: 40, run: 8 } as const
 
 /** Removes the differences that a search ignores: case, accents, width, and the kind of kana. */
@@ -95,7 +98,10 @@ function split(text: string): readonly string[] {
 const distinct = (words: readonly string[]): string[] => [...new Set(words)].filter(Boolean)
 const joined = (word: string): string => word.replaceAll("'", '')
 
-/** The words of an entry's text. Both "leau" and "eau" find "l'eau", so it counts as both. */
+/**
+ * The words of an entry's text. A word with an apostrophe, such as "l'eau", gives two words, "leau"
+ * and "eau", so that a query for either finds it.
+ */
 const wordsOfText = (text: string): readonly string[] =>
   distinct(split(text).flatMap(word => [joined(word), ...word.split("'").slice(1)]))
 

@@ -4,9 +4,10 @@
  * tables consistent. `README.md` has the design.
  *
  * Each row is a *register*, which is one key that changes by Paxos (`register.ts`). To *fence* a
- * row is to read it so that a change in flight either takes effect or must retry. An *index entry*
- * is a further key that leads from a field's value to a row (`indexes.ts`). An *intent record* says
- * what to clean up if a crash interrupts a change (`intents.ts`).
+ * row is to read it and to outbid any change that is under way, by a higher Paxos ballot. That
+ * change then either shows in the read, or must begin again. An *index entry* is a further key that
+ * leads from a field's value to a row (`indexes.ts`). An *intent record* says what to clean up if a
+ * crash interrupts a change (`intents.ts`).
  *
  * Every insert, update and removal goes through `#write`, in these steps:
  *
@@ -253,10 +254,9 @@ export class Tables {
   }
 
   /**
-   * Changes one row, and keeps its indexes right. Paxos may call `change` several times, and each
-   * call that changes the row is a *round*. A round first stores an *intent record*, from which
-   * another process can clean up after a crash, and then the new index entries. The stale entries
-   * are deleted once the row is agreed.
+   * Changes one row, in the four steps that the head of this file lists. Paxos may call `change`
+   * several times. Each call that changes the row is a *round*, and repeats steps 1 and 2, so the
+   * clean-up has to cover every round.
    */
   async #write(
     table: string,
@@ -414,6 +414,10 @@ export class Tables {
     return { format: 1, row, expiresAtMs: Math.max(dueMs, nowMs) + keptAfterExpiryMs }
   }
 
+  /**
+   * The writes of a `'removal'` may use a server's reserved space, so that an account can be
+   * removed even when the storage is full. Clean-ups pass that purpose too.
+   */
   #register(table: string, id: string, purpose?: Purpose): Register {
     return new Register(this.#store, [listOf(this.#store, table), id], purpose === 'removal')
   }

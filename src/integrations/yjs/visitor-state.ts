@@ -26,10 +26,11 @@ export function checkedState(received: object, doc: Doc): object {
   const isUserSafe = isAbsent(user) || isFields(user)
   const suitsAllEditors = isAbsent(cursor) || (hasBothEnds(cursor) && isUserSafe)
   if (suitsAllEditors) return state
-  // Either the cursor is no pair of positions, or `user` is present and is no object. A whiteboard
-  // may rightly have the cursor `{ x, y }`, and only ProseMirror throws on that. So the cursor is
-  // hidden only if the `Doc` has an XmlFragment, the type that ProseMirror edits. That editor may
-  // be made after the state has arrived, so a getter decides at each read.
+  // The state has a cursor that does not suit ProseMirror: either the cursor is no pair of
+  // positions, or it comes with a `user` that is no object. Such a state may be right for another
+  // kind of app, as the cursor `{ x, y }` is for a whiteboard. So the cursor is hidden only if the
+  // `Doc` has an XmlFragment, the type that ProseMirror edits. That editor may be made after the
+  // state has arrived, so a getter decides at each read.
   const hasProseMirror = (): boolean =>
     [...doc.share.values()].some(type => type instanceof XmlFragment)
   return Object.defineProperty(state, 'cursor', { get: () => (hasProseMirror() ? null : cursor) })

@@ -15,7 +15,10 @@ export interface Subscriber {
   readonly number: number
   readonly person: string
   readonly subscription: Subscription
-  /** The host name of the page, for VAPID's contact. */
+  /**
+   * The host name of the page that has subscribed. Each push tells the push service whom to contact
+   * (VAPID), and names this site unless the relay's operator has set a contact.
+   */
   readonly site: string
 }
 
@@ -30,7 +33,7 @@ export interface PushRecord {
   readonly subscribers: readonly Subscriber[]
   /** The watermarks of the subscriptions that have ended, oldest first. */
   readonly ended: readonly Watermark[]
-  /** The watermarks of the devices that have sent a notice, oldest first. */
+  /** The watermarks of the devices that have asked to notify the others, oldest first. */
   readonly notified: readonly Watermark[]
 }
 

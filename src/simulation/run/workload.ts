@@ -152,7 +152,7 @@ export class Workload {
     return Array.from({ length: this.#profile.listItems }, (_, index) => `${list}/${index}`)
   }
 
-  /** Keys that all clients read and write. */
+  /** The keys that the ordinary clients use: all but the visitors' key and the crowd's key. */
   get ownKeys(): readonly string[] {
     return [
       ...Array.from({ length: this.#profile.keys }, (_, index) => `key-${index}`),
@@ -256,6 +256,7 @@ export class Workload {
     const { key, value, request } = write
     const sloppy = this.sloppy()
     const before = write.state
+    // A write that was refused so far may take effect in this attempt, so it is open again.
     write.state = before === 'refused' ? 'open' : before
     this.#openCalls += 1
     const { timeoutMs } = this.#profile
@@ -331,6 +332,7 @@ class Client {
   visit(peer: PeerId, done: () => void): void {
     const workload = this.#workload
     const key = visitedKey
+    // The read asks for all N replicas, and `true` makes it sloppy.
     workload.get(peer, key, workload.profile.replicas, true, (answer, record) => {
       if (answer.status !== 'ok' || record === undefined) return done()
       const known = { context: answer.context, seen: workload.pastOf(record) }
@@ -355,8 +357,8 @@ class Client {
   }
 
   /**
-   * Reads or writes, as `dice` decides, which is a random number below 90. The cases are a read, a
-   * read and then a write, a write with the last known context, and a blind write.
+   * Reads or writes, as `dice` decides, which is a random number below 90. Of 90 calls, 20 read, 40
+   * read and then write, 20 write with the last known context, and 10 write blindly.
    */
   #readOrWrite(peer: PeerId, key: string, dice: number): void {
     const workload = this.#workload

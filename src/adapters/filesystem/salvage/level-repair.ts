@@ -128,10 +128,10 @@ export class LevelRepair {
       await engine.commit([], count.bytes, [])
       await engine.writeRepairMarker()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)
-      // If rows are missing, the newest version of the total may be lost with them, and an older
-      // version recovered in its place. The true total would exceed the counted bytes after a loss,
-      // so a total that does not is taken for an older one. It cannot tell how much is missing, so
-      // it is not reported.
+      // The total is a row too, so its newest version may be lost, and an older one recovered. Say
+      // that rows are missing, the remaining ones have 900 bytes, and the total says 800. The true
+      // total must have been above 900, so this one is outdated. It cannot tell how much is
+      // missing, and is not reported.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes
       return { ...count, bytesBefore: isOlder ? undefined : total, isWhole }
     } finally {

@@ -97,8 +97,9 @@ export class SessionTable {
   }
 
   /**
-   * Refuses a hello from a run that has started before the run that is connected. It comes from a
-   * second process with a copy of the identity, or is a delayed connection of a dead process.
+   * Refuses a hello if this peer is already connected to a run of the same peer that has started
+   * later. Such a hello comes from a second process with a copy of the identity, or is a delayed
+   * connection of a dead process.
    */
   validateRun(peer: PeerId, hello: Hello): Admission {
     const others = this.#otherRuns(peer, hello)
@@ -137,6 +138,9 @@ export class SessionTable {
     this.#events.disconnected(session.peer)
   }
 
+  /**
+   * The peer's sessions with other runs than that of `hello`. A hello's `session` names its run.
+   */
   #otherRuns(peer: PeerId, hello: Hello): readonly Session[] {
     return (this.#open.get(peer) ?? []).filter(session => session.remote?.session !== hello.session)
   }

@@ -43,7 +43,8 @@ export function folderParts(
     const reached = offset + writing.bytesWritten
     if (reached < file.bytes) return reached
     try {
-      // The file is whole. It gets its final name here, unless the caller stores it by `write`.
+      // The file is whole. If the caller has given a function `write`, that function gets the
+      // bytes, and stores them. Otherwise the partial file is checked, and gets its final name.
       await (write === undefined ? publish(file, partialFile) : write(chunksOf(partialFile)))
     } finally {
       await abandon(file.path)
@@ -53,6 +54,7 @@ export function folderParts(
 
   async function publish(file: AnnouncedFile, partialFile: string): Promise<void> {
     const read = checked(file, chunksOf(partialFile))
+    // The file is read only so that `checked` can verify it, so the bytes are thrown away.
     const nowhere = new Writable({ write: (_part, _encoding, done) => done() })
     await Promise.all([pipeline(read, nowhere), flush(partialFile)])
     const target = join(root, file.path)

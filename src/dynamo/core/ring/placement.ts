@@ -23,7 +23,7 @@ export interface Placeable {
 export interface Places {
   /** Owners of a partition. */
   readonly owners: number
-  /** Owners of a partition in one zone at most. */
+  /** The most owners that a partition may have in one zone. */
   readonly perZone: number
   /** Zones that have peers to choose from. */
   readonly zones: number
@@ -115,7 +115,10 @@ export class Placement {
     )
   }
 
-  /** True when `peer` would be one more owner with at most `perZone` owners in its zone. */
+  /**
+   * True if `peer` does not own the partition yet, and its zone would have at most `perZone` of the
+   * partition's owners with it. It does not check the peer's capacity.
+   */
   fits(peer: number, partition: number, perZone: number): boolean {
     return (
       !this.owns(peer, partition) &&

@@ -55,7 +55,8 @@ function durableWarnings(members: readonly RingMember[], options: Required<RingO
 function zoneWarnings(members: readonly RingMember[], placement: Placement): string[] {
   const { owners, zones, partitions } = placement.peers
   if (members.every(member => member.zone === undefined)) return []
-  // `complete` has the zones that should each have an owner of every partition.
+  // If there are no more zones than owners, each zone should have an owner of every partition, and
+  // `zones.complete` lists those zones. With more zones than owners, it is empty.
   const count = zones.complete.size
   const perZone = Math.ceil(owners / zones.complete.size)
   const few =

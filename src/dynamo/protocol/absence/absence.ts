@@ -18,10 +18,15 @@
  * `decided` clears it again.
  *
  * This class also writes the *checkpoint*, the stored row from which the next start learns how far
- * this peer had got. That row has two more things, for the rare case that a returning peer must
- * *discard* its old copies and fetch them again (`discard.ts`). The *vouchers* are the other owners
- * that are known to hold all of this peer's copies of a partition, and so could refill it. And
- * `confirmedMs` tells which of this peer's own writes may exist nowhere else, and must be kept.
+ * this peer had got.
+ *
+ * In rare cases a returning peer must *discard* its old copies and fetch them again (`discard.ts`).
+ * So that a discard loses nothing, the checkpoint has two more things:
+ *
+ * - The *vouchers* are the other owners that are known to hold all of this peer's copies of a
+ *   partition, and so could refill it.
+ * - `confirmedMs` is a cluster time. A put that this peer has coordinated since then may have
+ *   reached no other peer, and have no hint yet. So a discard keeps such a write.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -87,7 +92,8 @@ export class Absence extends Machine<AbsenceDependencies> {
   #contactSinceMs = 0
   #lastHeardFrom: PeerId | undefined
   /**
-   * The absence that raises doubt. It is shorter than the grace period, because checkpoints lag.
+   * An absence longer than this raises doubt. It is seven eighths of the grace period, which leaves
+   * a margin for the lag of the times in a checkpoint.
    */
   readonly #absenceMsMax = Math.floor((this.dependencies.time.graceMs * 7) / 8)
   /** Time in contact after which anti-entropy has brought what this peer had missed. */
@@ -236,6 +242,7 @@ export class Absence extends Machine<AbsenceDependencies> {
 
   /** Another member tells its cluster time. */
   #onClusterTime(claimedMs: number): void {
+    // A forged time is capped, so that the cluster time always has room to advance.
     const timeMs = Math.min(claimedMs, ceilingAt(this.io.now.wallMs))
     if (this.rejoin !== undefined) {
       this.rejoin.reportedMs = Math.max(this.rejoin.reportedMs, timeMs)
@@ -288,13 +295,15 @@ export class Absence extends Machine<AbsenceDependencies> {
   }
 
   /**
-   * Moves `confirmedMs` up to the oldest put that is still open, and writes the checkpoint. A
-   * checkpoint that is still `fresh` is rewritten only to move `confirmedMs` past the latest put.
+   * Moves `confirmedMs` up to the oldest put that is still open, and writes the checkpoint. `fresh`
+   * is the stored checkpoint, or `undefined` if that is stale and must be written in any case.
    */
   #confirmPutsAndSave(timeMs: number, fresh: ContactCheckpoint | undefined): void {
     const { member } = this.dependencies
     // `lastMs` is the time of the latest put, and all puts from before `openSinceMs` are finished.
     const { lastMs, openSinceMs } = member?.coordinator ?? { lastMs: 0, openSinceMs: timeMs }
+    // A fresh checkpoint is rewritten only to move `confirmedMs`. There is no need if that is past
+    // the latest put already, or if it may not move yet.
     if (fresh !== undefined && (lastMs < fresh.confirmedMs || !this.#hasAntiEntropyRun)) return
     if (this.#hasAntiEntropyRun)
       this.confirmedMs = Math.max(openSinceMs - absenceMs.margin, this.confirmedMs)

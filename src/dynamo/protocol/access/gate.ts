@@ -8,8 +8,8 @@
  *
  * Clients are in no membership view, and unknown to the failure detector. So they are never owners
  * or fallbacks, and their word about whether another peer is alive does not count. Being connected
- * to one does not advance the cluster time. A client's ticket reaches only the peers that it
- * connects to.
+ * to one does not advance the cluster time. Gossip does not spread a client's ticket either, so
+ * only the peers that the client connects to know that ticket.
  *
  * A ticket's role is `replica` or `operator`, which are both members, or `client`. An *open*
  * cluster has no keys and no tickets, and lets everybody in. A *gateway* is a server that forwards
@@ -223,7 +223,8 @@ export class Gate extends Machine<GateDependencies> {
     if (this.nowMs - credentials.checkedAtMs < gateMs.renewal) return
     credentials.checkedAtMs = this.nowMs
     const { configuration, verifier } = this.#options
-    // A client passes the time 0, so that it does not judge a ticket's dates by its own clock.
+    // `checkTicket` skips the check of the ticket's dates if it gets the time 0. A client passes 0,
+    // so that this check does not depend on the clock of a user's device.
     const terms = checkTicket(
       ticket,
       peer,
@@ -233,6 +234,7 @@ export class Gate extends Machine<GateDependencies> {
     )
     // A client cannot become a member on an open connection, nor a member a client.
     if ((terms.role === 'client') !== this.clients.has(peer)) return this.disconnect(peer)
+    // A ticket that a cutoff has ended is ignored, and the connection keeps its present one.
     if (this.dependencies.cutoffs.ends(peer, terms)) return
     // The new ticket may be that of another user.
     if (this.#exceedsUserLimit(peer, terms)) return this.disconnect(peer)

@@ -9,8 +9,9 @@
  *    peer can query them.
  * 4. When all reachable members have replied for the present rings, `completed` is called.
  *
- * A leaving peer owns nothing in the new ring. For it, the reply means that the member has all of
- * the leaving peer's copies, and knows that it leaves (`#mustStayForNow`).
+ * A leaving peer sends the same query, although it owns nothing in the new ring, and has nothing to
+ * receive. It may shut down once all have replied. So a member holds its reply back until it has
+ * the leaving peer's copies, and has stored that the peer leaves (`#mustStayForNow`).
  *
  * The asking peer pings each member that it waits for. A dead member fails the ping, and is
  * skipped. A member that is only busy still answers it, and is waited for.
@@ -113,9 +114,10 @@ export class Completion extends Machine<CompletionDependencies> {
     if (known?.rings !== rings || known.refill !== refill)
       this.#incomingQueries.set(from, { rings, refill })
     this.answerQueries()
-    // A full replica takes its copies from one member at a time, and tells the others to try later.
-    // It repeats its query when that member has finished (`../serverless/catch-up.ts`), so this
-    // peer compares again at once, without waiting for its backoff.
+    // A full replica takes its copies from one member at a time (`../serverless/catch-up.ts`). Say
+    // that Cy is downloading from Ada, and tells Ben to try later, so Ben backs off. Cy repeats her
+    // query when Ada has finished. So a query makes Ben compare his copies with hers at once,
+    // without waiting for his backoff.
     if (isFullyReplicated(this.dependencies.routing.ring()))
       this.dependencies.sender.compareNow(from)
   }
@@ -202,11 +204,11 @@ export class Completion extends Machine<CompletionDependencies> {
       this.io.send(member, {
         type: 'transfer-query',
         rings,
-        // `absence.count` is the number of this peer's long absences. A member sends everything
-        // again when `refill` changes. After a long absence this peer is *closed* for a while, and
-        // may drop its old copies during that time. A member that had compared its copies with
-        // those before the drop would not send them. So the new count is sent only once this peer
-        // is open again.
+        // A member compares and sends its copies anew when `refill` changes, and `absence.count`
+        // rises with each long absence of this peer. Say that Ada is back from one. She is *closed*
+        // for a while: she serves no copies, and may yet drop her old ones. If Ben compared now, he
+        // would find that she has those copies, and would never send them. So she sends the new
+        // count only once she is open again.
         refill: routing.isClosed() ? 0 : absence.count
       })
     }

@@ -25,6 +25,7 @@ const hintRowBytes = 64
 
 export interface Hint {
   readonly key: Uint8Array
+  /** The size of the key, the record's values and the hint's own row. */
   readonly bytes: number
   /** Monotonic time since which the target is owed this key. Not durable. */
   readonly sinceMs: number
@@ -85,9 +86,9 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   }
 
   /**
-   * True if the target's hints may grow by `moreBytes`. Callers ask this only for an optional hint.
-   * A hint is optional if this peer keeps its copy of the key even without the hint, so that the
-   * hint can be left out or added later.
+   * True if the target's hints may grow by `moreBytes`. This limits only *optional* hints. A hint
+   * is optional if this peer keeps its copy of the key even without the hint, as a durable owner
+   * does. Leaving such a hint out loses no data, because the copy can still be sent later.
    */
   hasCapacity(target: PeerId, moreBytes: number = hintRowBytes): boolean {
     const usedBytes = this.targets.get(target)?.bytes ?? 0

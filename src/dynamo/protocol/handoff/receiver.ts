@@ -87,8 +87,8 @@ export function* receiveHandoff(
 }
 
 /**
- * Stores an offered copy if its sender may hand it off, this peer owns it, and a client's list has
- * space for it.
+ * Stores an offered copy if its sender may hand it off, and this peer owns it. If the sender is a
+ * client whose ticket limits the size of the list, the list must also have space for the item.
  */
 function admit(
   dependencies: ReceiverDependencies,
@@ -124,17 +124,19 @@ function store(
 ): void {
   const { routing, operations, hints, gate, firstSync } = dependencies
   const isMember = gate.isMember(from)
-  // Say that Ada knows that this peer has another version of the key, so she offers her copy
-  // without its values. If the merged record here differs from her offer, she lacks a write. If she
-  // is also an owner, this peer stores a hint for her, and so sends her the merged record.
+  // `isStale` tells whether the sender needs a copy back. It is asked only of an offer without its
+  // values, which Ada makes, for example, if she knows that this peer has another version of the
+  // key. If the merged record differs from her offer, she lacks a write. If she is also an owner,
+  // this peer stores a hint for her, and so sends her the merged record.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) &&
     ownersOf(routing, key).includes(from) &&
     recordHash(merged) !== recordHash(record)
   let result: Result = 'stored'
   operations.merge({ peer: from, as: 'handoff' }, key, record, {
-    // These rows are stored in one commit with the copy. `unstoredRows` is the state of the first
-    // sync, if that is not on the disk yet. No crash must leave the copy without that state.
+    // All rows that `hints` returns are stored in one commit with the copy. So `unstoredRows` is
+    // added, which records that a full replica's first download is under way, unless that is on the
+    // disk already. Otherwise a crash could leave half a download that looks finished.
     hints: merged => [
       ...(isStale(merged) ? hints.store([from], key, merged) : []),
       ...firstSync.unstoredRows

@@ -123,7 +123,8 @@ export class Inspector extends Machine<
 
   /**
    * Lists the next keys that have a value, for browsing. Of each list it gives only the first item.
-   * The reply's `last` is where the next request goes on, and is empty at the end.
+   * The reply's `last` is where the next request goes on, and is empty at the end. Its `copies` is
+   * the number of rows that were read.
    */
   *#names(after: Uint8Array): Task<Findings> {
     const keys: KeyStats[] = []
@@ -154,8 +155,9 @@ export class Inspector extends Machine<
   }
 
   /**
-   * Compares these partitions with another owner, and sends it what it lacks. The reply's `later`
-   * has the partitions that the operator must ask for again.
+   * Compares these partitions with another owner, and sends it what it lacks. The reply's `copies`
+   * counts the copies that the owner lacked. Its `later` has the partitions that were not fully
+   * compared or delivered, and that the operator must ask for again.
    */
   *#repair(owner: PeerId, partitions: readonly number[]): Task<Findings> {
     const { routing, comparisons, index, sender, hints, admission } = this.dependencies
@@ -174,8 +176,8 @@ export class Inspector extends Machine<
     if (owner === routing.self || !partitions.every(isShared)) return { status: 'not-owner' }
     // Copies that are on their way would be found and counted again.
     const isDelivered = yield* this.#awaitDelivery(owner)
-    // If the owner refuses a copy, this peer stores a hint for it. So if a delivery is stuck and
-    // there is no hint, the fault is not the owner's. Perhaps this peer's storage cannot write the
+    // A copy that the owner refuses always gets a hint on this peer. So a delivery that is stuck
+    // without any hint is not the owner's fault. Perhaps this peer's storage cannot write the
     // hints. Asking again would not help, so the repair fails.
     if (!isDelivered && hints.count(owner) === 0) return { status: 'failed' }
     if (!isDelivered || !index.isComplete || !isCurrent()) return askAgain(0)

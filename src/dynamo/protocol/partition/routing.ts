@@ -196,7 +196,8 @@ export function nextCoordinator(
     isJoinedOwner(routing.self) && isCandidate(routing.self) ? routing.self : undefined
   if (selfIfOwner !== undefined && routing.isDurable(selfIfOwner)) return selfIfOwner
   if (preferred !== undefined && isJoinedOwner(preferred) && isDurable(preferred)) return preferred
-  // The full preference list is long, and an owner is nearly always durable.
+  // The preference list begins with the owners, and nearly always one of those is durable. So they
+  // are searched first, and the full list, which is long, is seldom needed.
   const owner = owners.find(isDurable)
   if (owner !== undefined) return owner
   const list = strict ? owners : ring.preferenceList(partition)
@@ -214,7 +215,10 @@ export function fitCoordinators(routing: Routing, owners: readonly PeerId[]): re
 export const waits = {
   /** Silence after which a replica is given up and a fallback is asked. */
   replyMs: 1000,
-  /** Pause before a retry at an owner that denies being one. A read doubles it each time. */
+  /**
+   * The pause before an owner is asked again that has denied being one, as it does until gossip has
+   * told it of a new ring. A read doubles the pause each time.
+   */
   disagreementMs: 40,
   /** Time that a coordinator leaves for its answer to travel back. */
   replyMarginMs: 50

@@ -2,14 +2,15 @@
  * The commit in which a coordinator stores its own copy of a write.
  *
  * An application may add *companions* to a write, such as its history record
- * (`dynamo/core/write-check.ts`). Each companion is a put of its own that no caller waits for, but
- * its rows go into the write's commit. So a crash never leaves a write without its history record.
+ * (`dynamo/core/write-check.ts`). A companion has its own key, and is replicated like any put,
+ * although no caller waits for it. On this peer, however, its rows go into the same commit as the
+ * write. So a crash never leaves a write without its history record.
  *
  * The replica drives a commit by callbacks, in this order:
  *
  * 1. The put's coordinator calls `mint`, which hands the put to the replica.
  * 2. The replica gives the write its dot, and calls back `minted`. In that callback the coordinator
- * calls `complete`, which starts the companions. They collect their rows in `#companionRows`.
+ *    calls `complete`, which starts the companions. They collect their rows in `#companionRows`.
  * 3. The replica calls back `hints` for further rows to commit, and so gets the companions' rows.
  * 4. When the commit has ended, the replica calls `settled` or `fail`.
  */
@@ -77,9 +78,9 @@ export class WriteCommit implements LocalCommit {
       minted: (write, record) => {
         const own = listener.minted(write, record)
         if (this.#companionRows === none) return own
-        // `minted` returns the effects that replicate the write. Those that replicate a companion
-        // are in the field `then` of its rows, and are put first. So if this peer is lost, an owner
-        // that has got the write has its companions too.
+        // `own` has the effects that send the write to the other owners. Each companion has such
+        // effects too, in the field `then` of its `RowWrite`, and those go first. So if this peer
+        // is lost, an owner that has got the write has its companions too.
         return [...this.#companionRows.flatMap(({ then = none }) => then), ...own]
       },
       // The rows that `hints` returns go into the write's commit, so the companions' rows join them.

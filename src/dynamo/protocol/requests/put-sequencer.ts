@@ -87,6 +87,11 @@ export class PutSequencer extends Machine<{ readonly io: Io }> {
     tryStart()
   }
 
+  /**
+   * Marks a put as open. If it was expected, its placeholder is kept, with the puts that wait for
+   * it. If the same number has arrived before, this attempt gets a new entry, so that the end of
+   * the earlier attempt cannot change its state.
+   */
   #arrived(name: string): SequencedPut {
     const known = this.#puts.get(name)
     const sequenced: SequencedPut =

@@ -75,7 +75,10 @@ export abstract class QuorumRequest<
   protected abstract checkQuorum(): void
   /** Asks another peer in the place of this one. */
   protected abstract replace(peer: PeerId): void
-  /** Asks owners again whose replies did not count. */
+  /**
+   * Asks again those owners whose replies could not be used, such as one that did not know yet that
+   * it is an owner. Each review calls this.
+   */
   protected abstract retry(): void
   protected abstract expire(): void
 
@@ -98,8 +101,8 @@ export abstract class QuorumRequest<
   }
 
   /**
-   * Records a reply. Only one that `isServed` counts for the quorum, and for the peer's round-trip
-   * estimate.
+   * Records a reply. `isServed` is false if the peer has answered with a failure, such as an
+   * overload. Such a reply counts neither for the quorum, nor for the peer's round-trip estimate.
    */
   protected recordReply(peer: PeerId, isServed: boolean): void {
     const { routing, detector } = this.dependencies
@@ -133,7 +136,8 @@ export abstract class QuorumRequest<
 
   /**
    * A subclass calls this when it has no further peer to ask. It schedules the next review, and
-   * returns true if a reply may still come.
+   * returns true if a reply may still come. That is so before `waitUntilMs`, while a peer that was
+   * given up is still connected, or while an owner has yet to connect after this peer's start.
    */
   protected keepsWaiting(): boolean {
     const isEarly = this.nowMs < this.waitUntilMs

@@ -59,16 +59,19 @@ export async function forgetData(
     })
   }
   await peer.forget({ force: true, timeoutMs: online.length > 0 ? sendingMsMax : 0 })
+  // The features get the caller's record, completed by any fields that only the stored one has.
   const latest = (await records.read()).find(({ id }) => id === record.id) ?? record
   for (const feature of features) await feature.forget({ ...latest, ...record }, isForced)
 }
 
 /**
- * Deletes the databases that are named after the group's later links. A group keeps the database of
- * its first link. But release 0.9.0 created one for the current link, and could download the group
- * into it, before it failed to open the group. Such a database has no edits, and no record lists
- * it. A database is spared if it is the one that this group keeps, or if another group on the
- * device uses its link.
+ * Deletes the databases that are named after the group's later links. A group that moves to a new
+ * link goes on using the database of its first link, so these should not exist. But release 0.9.0
+ * had a fault: it created a database for the current link, might download the group into it, and
+ * then failed to open the group. Such a database has no edits, and no record lists it.
+ *
+ * A database is spared if it is the one that this group uses, or if another group on the device
+ * uses its link.
  */
 export async function deleteStrayDatabases(
   records: GroupRecords,

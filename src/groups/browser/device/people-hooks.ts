@@ -32,6 +32,7 @@ export interface PeopleDependencies {
   readonly options: GroupsOptions
   readonly records: GroupRecords
   readonly list: GroupList
+  /** Keeps a group's peer running for as long as a given function uses it. */
   readonly during: PeopleHost['during']
   /** Gives `undefined` without the option `files`. */
   readonly files: () => FilesOfEdits | undefined
@@ -57,10 +58,14 @@ export interface PeopleHooks {
   /** Makes this person the owner of the record's new link. */
   own(record: GroupRecord): GroupRecord
   /**
-   * If `invite` is an outdated link of a group on this device, resolves to that group's id. It
-   * first follows the rosters of each group that may have moved to `invite`. Say that Ben opens his
-   * group's new link before his device has seen the roster that announces it. Without that step he
-   * would be asked to confirm the new link, although the owner has signed it.
+   * Call this before joining by `invite`. If a group on this device has moved on from that link, it
+   * resolves to the group's id. So Ben, who taps an old link in a chat, gets his group, and not a
+   * second copy of it.
+   *
+   * If `invite` may be newer than a group's link here, the call also follows that group's rosters.
+   * Say that Ben opens his group's new link before his device has seen the roster that announces
+   * it. Without that step he would be asked to confirm the new link, although the owner has signed
+   * it.
    */
   successorOf(invite: Invite): Promise<string | undefined>
   /** Claims a personal invitation, and resolves to the id of its group. */

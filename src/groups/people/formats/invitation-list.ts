@@ -6,11 +6,12 @@
  * has the invitation's secrets, encrypted for the owners, so that Ben, a second owner, can admit Cy
  * or withdraw the invitation while Ada is away.
  *
- * An invitation that has ended stays listed as a tombstone until it would have expired. If a relay
- * is restored from a backup in which it was still open, an owner then ends it there again.
- *
  * An invitation's state (open, claimed or ended) is in its *register*, a compare-and-swap document
  * at a relay. The guest *claims* the invitation by writing there, which uses it up.
+ *
+ * An invitation that has ended stays in the roster as a tombstone, until it would have expired. Say
+ * that Ada withdraws Cy's invitation, and the relay is then restored from a backup in which its
+ * register was still open. The tombstone tells an owner's device to end it there again.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Invitation } from '../../api/people.ts'

@@ -44,12 +44,15 @@ import {
 const peoplePerSlice = 8
 
 export interface Plan {
-  /** A decision moves the group to format 2 by setting this field. No plan moves a group back. */
+  /** The format of the next roster. A group can move from format 1 to 2, but never back. */
   readonly format: 1 | 2
   /** The people who stay. In format 1, exactly one is an owner, and none is a viewer. */
   readonly people: readonly ListedPerson[]
   readonly relays: readonly string[]
-  /** The invitations to carry over. `withInvitations` fills this field after the decision. */
+  /**
+   * The invitations to carry over. `withInvitations` fills this field, once the owner's change has
+   * been made to the rest of the plan.
+   */
   readonly invitations: readonly OwnedInvitation[]
 }
 
@@ -164,8 +167,9 @@ function keepsOwnersKey(current: Roster | undefined, people: readonly ListedPers
 }
 
 /**
- * True if the owner who has made this roster is no owner in it. Her device has generated its link
- * and its owners' key, so another owner must replace both.
+ * True if the person who has made this roster is no owner in it, as when Ada hands her group over
+ * to Ben. Ada's device has generated the roster's link and owners' key, and so knows them. Ben must
+ * therefore replace both.
  */
 export function hasMakerSteppedDown(roster: Roster | undefined): boolean {
   return roster?.format === 2 && !ownersIn(roster).includes(roster.maker)

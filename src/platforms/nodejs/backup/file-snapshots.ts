@@ -16,8 +16,9 @@ import { logSuffixes, sqliteSnapshotSource } from './sqlite-snapshot.ts'
 
 /**
  * The child's program. Its argument is a JSON array of `[file, copy]` paths, and it prints the
- * outcome for each. A database with a readable write-ahead log is copied through SQLite. Any other
- * file is copied as it is, and that copy is valid only if nobody has written the file meanwhile.
+ * outcome for each. If a database has a readable write-ahead log, SQLite itself makes the copy, as
+ * a reader. Any other file is copied as it is, and that copy is valid only if nobody has written
+ * the file meanwhile.
  */
 const script = `
 const snapshot = ${sqliteSnapshotSource}
@@ -53,8 +54,9 @@ export async function* fileSnapshots(
   folder: string,
   names: readonly string[]
 ): AsyncGenerator<FileSnapshot> {
-  // The cluster's key and the folder's manifest (`label`) are written only when the app starts, so
-  // they need no snapshot. Most apps have no other files, and so need no child process.
+  // The file with the cluster's key, and the label file that describes the folder, are written only
+  // when the app starts, so they need no snapshot. Most apps have no other files, and so need no
+  // child process.
   const isStatic = (name: string): boolean => name === appNames.key || name === appNames.label
   yield* names.filter(isStatic).map(name => ({ name, copy: join(folder, name), logs: [] }))
   const others = names.filter(name => !isStatic(name))
@@ -92,9 +94,9 @@ async function copyInChildProcess(pairs: readonly Pair[]): Promise<readonly stri
 }
 
 /**
- * The fallback for a file that the app has written during each attempt to copy it. The child
- * process runs once more, and this thread blocks meanwhile, so the app cannot write. Returns the
- * outcome, or `undefined` if the child process fails.
+ * The fallback for a file that the app kept changing while it was being copied. This runs the child
+ * process once more, synchronously. The app's thread is blocked meanwhile, and so cannot write to
+ * the file. Returns the outcome, or `undefined` if the child process fails.
  */
 function copyBlocking(pair: Pair): string | undefined {
   try {

@@ -1,9 +1,10 @@
 /**
- * The control endpoint of a running peer: what `dynamesh get`, `put` and the others talk to. HTTP
- * over a socket in the data folder; every request is a POST of one frame (`frame.ts`) to
- * `/v1/<operation>`, every error is JSON with the fields of a `StoreError`. It is for commands of
- * the same machine and user, not a public interface: nothing listens on the network.
- * The operations are the rows of `calls.ts`, and `cancel`, which aborts a running one.
+ * The control endpoint of a running peer: what `dynamesh get`, `put` and the others talk to. It is
+ * HTTP over a socket in the data folder. A request is a POST to `/v1/<operation>`, and its body is
+ * one *frame*: a JSON head, and then raw bytes (`frame.ts`). An error is JSON with the fields of a
+ * `StoreError`. It is for commands of the same machine and user, not a public interface: nothing
+ * listens on the network. The operations are the rows of `calls.ts`, and `cancel`, which aborts a
+ * running one.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import process from 'node:process'
@@ -47,7 +48,8 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
   await listenPrivately(server, endpoint.path).catch(async () => {
     // File systems without sockets fail with many codes, and some only when the mode is set.
     if (server.listening) await once(server.close(), 'close')
-    // The second attempt puts the socket outside the data folder.
+    // `false` says that the data folder takes no sockets, so this attempt puts the socket
+    // elsewhere.
     endpoint = await claimEndpoint(folder, false)
     await listenPrivately(server, endpoint.path)
   })
@@ -75,8 +77,8 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
  */
 async function listenPrivately(server: Server, path: string): Promise<void> {
   const isWindows = process.platform === 'win32'
-  // The umask applies to the whole process. The mask 0o077 takes no right from a file's owner, so
-  // it does not lock an app out of files that it creates meanwhile.
+  // The umask applies to the whole process, and so also to files that the app creates meanwhile.
+  // The mask 0o077 takes rights only from other users, so the app can still use those files.
   const umask = isWindows || !isMainThread ? undefined : process.umask(0o077)
   try {
     // A worker of `node:cluster` would otherwise let the primary process make the socket.

@@ -28,8 +28,9 @@ import { StoredMailbox } from './stored-mailbox.ts'
 type Snapshot = Caller & { readonly id: string }
 
 /**
- * A relay has separate limits for sockets and for long polls, so that one kind cannot crowd out the
- * other. An object counts only the sockets of its own mailbox, so all count as one kind here.
+ * A relay counts some sockets against its limit for long polls, so that they cannot crowd out the
+ * sockets that carry edits. An object counts only the sockets of its own mailbox, so it marks none
+ * as a long poll, and they all share one limit.
  */
 const socketRouteOf = ({ id }: Snapshot): SocketRoute => ({ id, isLongPoll: false })
 
@@ -41,11 +42,12 @@ export class MailboxObject extends SocketObject<Snapshot> {
   constructor(state: ObjectState, bindings: Bindings, context: RelayContext) {
     super(state, context, heartbeat)
     const { clock, quota, admit, report } = context
-    // A member takes a pong as proof that she knows the newest segment. Normally Cloudflare's
-    // runtime sends the pong, without asking this object. If Ada appends, that pong could reach Ben
-    // before the news of her segment, and he would believe that he is current. So from the start of
-    // an append until each socket has been told of it, `answerPingsDuring` turns the automatic
-    // pongs off, and the pings go to the sockets' handlers.
+    // A relay sends a pong only after all news that is due, so a member takes a pong as proof that
+    // she knows the newest segment. Normally Cloudflare's runtime sends the pong, without asking
+    // this object. If Ada appends, that pong could reach Ben before the news of her segment, and he
+    // would believe that he is current. So from the start of an append until each socket has been
+    // told of it, `answerPingsDuring` turns the automatic pongs off, and the pings go to the
+    // sockets' handlers.
     const whileTelling = (told: Promise<void>): void => void this.answerPingsDuring(told)
     const storage: SegmentStorage = {
       has: () => this.#stored.has(),

@@ -4,9 +4,9 @@
  * send a request about push notifications.
  *
  * A *transfer* is one request with its answer. The `meter` charges its traffic and its memory to
- * the caller's IP address, and throws a *refusal* at a limit. Then the operator's option `admit`
- * may deny it, and otherwise the `MailboxServer` answers it. The calls on a mailbox's WebSocket
- * pass the same checks, through `guard`.
+ * the caller's IP address, and throws a *refusal* at a limit. Next, the operator's option `admit`
+ * may deny the request. If it does not, the `MailboxServer` answers. The calls on a mailbox's
+ * WebSocket pass the same checks, through `guard`.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
@@ -185,7 +185,8 @@ export class MailboxRoutes {
     this.requests.add('read', 1)
     // The bytes are charged before they are read, by the size in the segment's name. A client could
     // make up a name with any size, and so use up the relay's hourly traffic at no cost of her own.
-    // So the segment must exist first.
+    // So the segment must exist first. With `takesReplaced`, a segment also counts that an append
+    // has just replaced, and that the relay still has in memory.
     if (!(await store.hasSegment(id, name, takesReplaced))) return { status: statuses.gone }
     const bytes = segmentBytesOf(name)
     if (!Number.isInteger(offset) || offset < 0 || offset > bytes) throw malformed()

@@ -6,8 +6,12 @@
  * somebody sets one server's date a week ahead. That server must not delete the value. So it waits
  * for the *agreed* time: the time that has come for most servers. Among browsers alone, the time
  * must have come for most of the members that are online, and for two at least
- * (`dynamo/protocol/membership/server-clocks.ts`). The only server of a cluster has nobody to ask,
- * so it compares the time of its start with the stored time of an earlier one (`earlier-start.ts`).
+ * (`dynamo/protocol/membership/server-clocks.ts`).
+ *
+ * The only server of a cluster has nobody to ask. Its own time counts as agreed once it has run for
+ * `clockDistrustMs`, in which a wrong date can be corrected. Before that, it deletes a value only
+ * if one of two things makes its clock plausible (`#isCertainlyDue`): the stored time of an earlier
+ * start, or the time at which that value was written.
  *
  * An expiry is an ordinary delete, which is written once all siblings of the key are due. So all
  * peers agree on it whatever their clocks say, watchers are told, a clock that is set back revives
@@ -145,6 +149,8 @@ export class Expiry {
       protocol.damaged(key)
     )) {
       const indexRowKey = row.key.slice()
+      // The keys of this index have the same layout as those of the tombstone index: a time and a
+      // key.
       const due = parseTombstoneKey(indexRowKey)
       if (due === undefined) continue
       if (ringPeer.clocks.isAlone)
@@ -155,9 +161,9 @@ export class Expiry {
       }
       // The value is due by this peer's clock. `isAgreed` says that the other clocks confirm it.
       const isAgreed = due.atMs <= this.#agreedMs()
-      // The only server of a cluster has no other clock to ask. Its own time counts as agreed once
-      // it has run for `clockDistrustMs`, in which a wrong date can be corrected. A value that fell
-      // due before the start may have to wait that long, so the next sweep comes later than usual.
+      // The only server of a cluster may have to run for `clockDistrustMs` before it can delete a
+      // value that fell due before its start. Frequent sweeps would not help meanwhile, so the next
+      // one comes later than usual.
       const awaitsClockCheck =
         !isAgreed && due.atMs < this.#startedWallMs && ringPeer.clocks.isAlone
       nextMs = this.#trustedNowMs() + (awaitsClockCheck ? expiryMs.sleepMax : expiryMs.retry)

@@ -49,6 +49,9 @@ function explanationOf(
 ): string {
   const name = nameOf(peer)
   if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
+  // The advice below is about shared secrets. It does not fit if an authority signs the tickets, or
+  // if a peer was revoked, so the original message is shown then. A message that ends in "no
+  // ticket." comes from a peer that has an authority.
   if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
     return `${name} ${by === 'self' ? 'was refused here' : 'refused this one'}. ${message}`
   if (by === 'self')

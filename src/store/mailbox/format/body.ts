@@ -49,10 +49,16 @@ const compressedBytesMax = 512 * 1024
 
 /**
  * Describes the data that the mailbox holds, so that a new member can tell whether she has got all
- * of the group's data. `origin` is an id that replicas share once one has downloaded all of the
- * other. `awaited` is set while the mailbox is incomplete, and is the origin whose download is
- * unfinished. `keys` is the number of keys. These fields repeat the wire format's `SyncSource`,
- * because a page reads a mailbox before it has loaded the table of all messages.
+ * of the group's data.
+ *
+ * - `origin` names a data set. Each new replica begins with an origin of its own. When Ben has
+ *   downloaded all that Ada has, he adopts hers.
+ * - `keys` is the number of keys.
+ * - `awaited` is set if the data is incomplete. If Ben writes to the mailbox while he is still
+ *   downloading from Ada, it is her origin.
+ *
+ * These fields repeat the wire format's `SyncSource`, because a page reads a mailbox before it has
+ * loaded the table of all messages.
  */
 const sourceFields = { origin: hex(1, 8), keys: uint(2), awaited: optionalHex(3, 8) }
 

@@ -41,7 +41,8 @@ export interface LoneWriter extends Pick<SegmentSource, 'isSigned'> {
 
 /**
  * Returns the segment that adds `value` to the mailbox as it is now. `key` must be a key that
- * nobody has written, because the new entry shadows any older entry of its key.
+ * nobody has written. Only a key's newest entry in a mailbox counts, and this function does not
+ * merge with an older one, so that older value would be hidden.
  *
  * The segment repeats the summary of the newest segment, since one more key changes nothing about
  * whether the mailbox has all of the group's data. The result is `undefined` for an empty mailbox,
@@ -52,6 +53,8 @@ export async function loneSegment(
   key: Uint8Array,
   value: Uint8Array
 ): Promise<Uint8Array | undefined> {
+  // `list` takes the digest of the listing that the caller knows, which is here the empty one. It
+  // gives `undefined` if the mailbox's listing is the same.
   const names = (await port.list(listingDigest([]))) ?? []
   const source = { clock: environment, cipher, isSigned, fetch: (name: string) => port.read(name) }
   // The reader authenticates the listing, which the new segment is going to sign.

@@ -38,13 +38,13 @@ export class PartialSegments {
 
   /** The whole segment, or `undefined` if it is gone. */
   async fetch(name: string): Promise<Uint8Array | undefined> {
+    // A segment that is small enough for a WebSocket message is read in one piece, without rows.
     if (segmentBytesOf(name) <= socketSegmentBytesMax) return this.#client.read(name)
     // `start` is the stored beginning of the segment, and `rest` is downloaded after it.
     const start = await this.#storedPrefix(name)
     const isWhole = start.length >= segmentBytesOf(name)
     const rest = isWhole ? new Uint8Array() : await this.#download(name, start.length)
-    // If the segment has no stored rows, not even from this download, then `start` was empty, and
-    // `rest` is the whole segment.
+    // A quick download from offset 0 stores no rows. `rest` is then the whole segment.
     if (rest === undefined || this.#offsets?.has(name) !== true) return rest
     const segment = concatBytes(start, rest)
     if (isIntact(name, segment)) return segment

@@ -58,10 +58,11 @@ export class Rounds {
   async download(): Promise<void> {
     const { known, local, client, signal, run } = this.#exchange
     await known.open()
-    // A segment that is uploaded just as the link is replaced may never reach the group, so a
-    // removed member is warned that her last edits may be lost. `settle` limits that warning: it
-    // notes that the newest known segment is safe, if it is old enough. That is true only if the
-    // link has not been replaced yet, which an open gate shows.
+    // To remove Cy, Ada downloads the mailbox, and then announces a new link. If Cy uploads between
+    // those two steps, the group never gets that edit, so his device warns him of the edits that
+    // may be lost. `settle` marks the newest known segment as safe from that, if the segment is
+    // older than Ada's two steps can take. Its age proves this only if no new link has been
+    // announced, which an open gate shows.
     if (run.options.gate?.isOpen.snapshot() === true) known.settle()
     const names = await client.list(known.checkpoint.names)
     while (!local.isReady && !signal().aborted) await pause(run.clock, readyPollMs)
@@ -106,6 +107,8 @@ export class Rounds {
       this.isDownloading = false
     }
     const changed = new Set((await known.contents()).placesDifferingFrom(before))
+    // After a download from scratch, `reset` has all keys compared with the mailbox, unless the
+    // scan above has just listed them. Otherwise only the changed entries are compared again.
     if (before.live.size === 0 && alreadyStored === undefined) this.differences.reset()
     else this.differences.mailboxChanged(changed)
     await this.differences.refresh()
@@ -143,11 +146,11 @@ export class Rounds {
     if (summary === undefined || summary.isErased) return
     const { firstSync, clocks, self } = run.ringPeer
     run.driver.step(() => {
-      // A peer that has not synced yet takes the mailbox for the group's data only if another
-      // member wrote it, who had that data. If two newcomers meet at an empty mailbox, they find
-      // only each other's edits. They mark it as *unconfirmed* (`wholeness.ts`), so that neither
-      // takes it for the whole group. A peer whose first sync is past `'none'` reports every
-      // download.
+      // Say that Ada and Ben are both newcomers, and meet at an empty mailbox. Each finds only the
+      // other's edits there, and must not take those for all of the group's data. So such writers
+      // mark their summaries as *unconfirmed* (`wholeness.ts`). A peer whose first sync has not
+      // begun (`'none'`) reports a download only if another member has written the summary, without
+      // that mark. Any other peer reports every download.
       const isOfGroup = summary.writer !== self && !isUnconfirmed(summary.source)
       if (isOfGroup || firstSync.state !== 'none') firstSync.receivedAll(summary.source)
       // A device deletes an expired value only once a second clock agrees that its time has come.

@@ -92,7 +92,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
 }
 
 /**
- * The events that reach a following tab without a new copy of the peer's state. For `listen`, this
- * decides in place of `isFrequent`.
+ * Matches the names of the events that fire often. The call `listen` subscribes to one event, so
+ * the name of that event decides whether the call is frequent, and its row in the table does not. A
+ * frequent event reaches a following tab without a new copy of the peer's state.
  */
 export const frequentEvents = /^(key|hint|repair):/

@@ -60,10 +60,7 @@ const noWrites: OwnWrites = {
   keys: () => []
 }
 
-/**
- * Each read gives `undefined` for what this device does not know, or may not read. That is left to
- * the peer.
- */
+/** A read gives `undefined` if this device does not know the answer, or may not read the key. */
 export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
@@ -226,7 +223,8 @@ export class EarlyReads {
 
   /**
    * Builds the result of a key, with the context that tells a later put which versions its caller
-   * has seen. A read without a peer gets those versions from `seenEarly`.
+   * has seen. `seenEarly` takes those versions from the stored record alone, since there is no peer
+   * to ask.
    */
   #result(key: Uint8Array, record: WholeRecord): GetResult {
     return getResult({ record, from: 'kept', replied: [], r: 0, n: 0 }, this.#writers, () =>
@@ -237,8 +235,10 @@ export class EarlyReads {
 
 /**
  * The state of a watch's early result. It may be shown, but not edited, because newer values may be
- * about to arrive. `mark` tells which of the tab's writes the watch has caught up with: the tab
- * sends numbered barriers after its writes, and the peer echoes them. Those count from 1, so 0
- * confirms none.
+ * about to arrive.
+ *
+ * After its writes, a tab sends the peer a numbered *mark*, counting from 1. The watch echoes that
+ * number once its result includes those writes. So `mark: 0` says that this result confirms none of
+ * the tab's writes.
  */
 const earlyState = { isKnown: true, isEditable: false, mark: 0 } as const

@@ -77,7 +77,10 @@ export interface StoredRange {
   /** The items that have a value, as callers see them. */
   readonly items: readonly Pick<Confirmed, 'key' | 'record'>[]
   readonly next: Uint8Array | undefined
-  /** True if the spans once read from the owners cover this page and the earlier ones. */
+  /**
+   * True if this device has at some time read from the owners the whole interval that this page and
+   * the earlier pages cover.
+   */
   readonly isWhole: boolean
 }
 
@@ -255,8 +258,8 @@ export class StoredView {
     try {
       return decodeRow(row).record
     } catch {
-      // The error is not thrown here. The replica reads a reported row again, and reports the error
-      // itself if its cause is not damaged bytes.
+      // The row is only reported as damaged, and the read goes on without it. No other kind of
+      // error is hidden by that: the replica then reads the row itself, and reports such an error.
       this.#layers.damaged(rowKey(key))
       return undefined
     }
@@ -281,7 +284,8 @@ export class StoredView {
 /**
  * Merges the replica's copy with the cached one. The cache may say that the owners had no such key,
  * well after the replica's copy was written. The key was then deleted, and the replica has yet to
- * hear of it, so its copy is ignored.
+ * hear of it, so its copy is ignored. `kept.usedMs` is the time at which the cached row was
+ * written.
  */
 function confirmedOf(
   key: Uint8Array,

@@ -13,9 +13,9 @@
  * unanswered call. So a draft is stored with `callRecords`, which name the calls that it stands for
  * (`taken-calls.ts`). The peer does not run a call again whose record has `isExecuted`.
  *
- * A record that is loaded from the disk always has that flag. In the run that made the draft, the
- * call is still under way and may yet fail. So that run sets the flag only when the final form, or
- * the draft itself, enters the outbox.
+ * While the draft is open, its call is still under way and may yet fail, so that flag is not set.
+ * It is set when the final form, or the draft itself, enters the outbox. A later run sends any
+ * draft that it finds, so a call record that is loaded from the disk always has the flag.
  */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'
@@ -92,6 +92,7 @@ export class Drafts {
   async drop(draft: OutboxEntry): Promise<void> {
     if (!this.#drafts.delete(draft)) return
     this.#steps.deduplication.rollBack(draft.callRecords.filter(({ isExecuted }) => !isExecuted))
+    // The draft no longer needs its row (`needsRow`), so `save` deletes that row.
     await this.#steps.rows.save(draft)
   }
 

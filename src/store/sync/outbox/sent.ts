@@ -18,8 +18,9 @@ import type { SyncStates } from './sync-state.ts'
 import { checkOfSent } from './unsent-entries.ts'
 
 /**
- * How often the wait checks again. A notification comes only when the outbox is empty, and it may
- * not get empty while a user types, or while a write that only devices have waits for a server.
+ * How often the wait checks again. A notification comes only when the outbox is empty, and that may
+ * take far longer than the awaited writes do. A user may go on typing, or the outbox may hold on to
+ * some write until a server has it.
  */
 const pollEveryMs = 250
 /**
@@ -53,7 +54,8 @@ export interface NotAwaited {
 
 /**
  * Waits in two phases: until the outbox has sent the writes, and then until the replica's copies
- * are on a server too. With `mustBeShared`, another member must also have every delivered write.
+ * are on a server too. With `mustBeShared`, it also waits until another member has every write that
+ * the outbox is done with.
  */
 export async function untilSent(
   peer: SendingPeer,
