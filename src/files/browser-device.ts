@@ -58,7 +58,8 @@ export async function openBrowserDevice(
     },
     change: (path, change) => changeRow(database, path, change),
     clear: check => {
-      // The app may leave the page as soon as it has signed out.
+      // Blobs that were read earlier would keep the deleted files on the disk (see `releaseAfter`).
+      // They are released at once, since the app may leave the page as soon as it has signed out.
       releaseStaleBlobs()
       return database.clear(check)
     },

@@ -59,6 +59,7 @@ export class Fetcher {
 
   /** Resolves to the file's bytes if this device has them all, and they match the hash. */
   async onDevice(file: FileReference): Promise<Blob | undefined> {
+    // With `true`, `missingError` says that the file was deleted, and not that it is still to come.
     const { rows, deletions } = this.#dependencies
     if (deletions.has(file.path)) throw missingError(true)
     const { row, blob } = (await rows.read(file.path).catch(() => undefined)) ?? {}
@@ -81,7 +82,8 @@ export class Fetcher {
       isKept: isKept || row.isKept,
       ...(row.isSent && { usedAt: Date.now() })
     }))
-    // Reading must work on a full disk. Only keeping needs a write.
+    // This write may fail, as on a full disk. For a plain read it only notes the time of use, so
+    // the failure is ignored. A caller who wants the file kept must learn of it.
     await (isKept ? touching : touching.catch(() => {}))
     this.#dependencies.deletions.check(file.path)
     return blob
@@ -135,7 +137,8 @@ export class Fetcher {
       if (isOnDisk) this.#pin(file.path)
       const caching = cache.downloaded(file, blob, isKept)
       await (isKept ? caching : caching.catch(() => {}))
-      // If the disk has not taken the whole file, its parts must go on holding the bytes.
+      // The blob of a large download reads from the spool's parts on the disk. So the parts are
+      // dropped only if the cache has stored the whole file, and the app then gets that copy.
       const stored = isOnDisk ? (await rows.read(file.path))?.blob : blob
       arePartsUseless = stored?.size === bytes
       return stored?.size === bytes ? stored : blob

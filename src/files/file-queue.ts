@@ -113,7 +113,7 @@ export class FileQueue {
       if (blob === undefined) await storeWithoutBytes()
       else
         await this.#store(row, blob).catch((error: unknown) => {
-          // If the disk refuses the bytes, the remote can still copy a source that it has.
+          // If the disk refuses the bytes, the server can still copy a source that it has.
           if (source?.isSent !== true || diskError(error).code === 'ERR_CLOSED') throw error
           return storeWithoutBytes()
         })
@@ -170,10 +170,12 @@ export class FileQueue {
     const isUnsentDelete = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
     if (path === undefined || !isUnsentDelete(rows.get(path))) return
     await rows.change(path, source => (isUnsentDelete(source) ? undefined : source))
-    // The source is rebuilt from the copy's row. If the source was itself a copy that the server
-    // had not made, `copy.from` is the path that it was to be copied from.
+    // The delete of A has removed A's row, so that row is rebuilt from B's. If A was itself waiting
+    // to be copied from a path Z, then B has inherited Z as its `from`, and A gets it back.
+    // Otherwise B's `from` is A, and A needs no `from`.
     const from = path === copy.from ? undefined : copy.from
     const wasSourceSent = unsentSources.length === 0
+    // With neither the bytes nor a path to copy from, A could not be sent.
     const hasNothingToSend = kind === 'copy' && from === undefined
     if (wasSourceSent || hasNothingToSend) return
     // A copy whose bytes the disk has lost can still be discarded.
@@ -244,8 +246,9 @@ export function problemOf({ refusal, isWaiting, sentAt, usedAt }: Row): Reason |
 }
 
 /**
- * True for work that is listed as a problem, and for a delete that waits for such a copy. An app's
- * actions do not wait for this work.
+ * True if an unsent row is stuck, so that an app's actions should not wait for it. A row is stuck
+ * if it is listed as a problem. The delete of a source is stuck too while a copy of that source is,
+ * because the delete is sent only after the copy.
  */
 export function waitsForOthers(row: Row, unsent: readonly Row[]): boolean {
   const isStuck = (other: Row): boolean => problemOf(other) !== undefined

@@ -62,6 +62,10 @@ export class RowCache {
     await this.#changed(path)
   }
 
+  /**
+   * Deletes all files, as for a sign-out. `check` gets the stored rows first, and can prevent the
+   * deletion by throwing.
+   */
   async clear(check: (rows: readonly Row[]) => void): Promise<void> {
     await this.#device.clear(rows => {
       check(rows)
@@ -108,7 +112,7 @@ export class RowCache {
     try {
       this.#device.broadcast({ kind: 'row', path })
     } catch {
-      // The files were closed meanwhile.
+      // The device was closed meanwhile, and with it the channel to the other tabs.
     }
     await this.reread(path).catch(() => {})
   }

@@ -55,6 +55,7 @@ async function refreshOverlay<Value>(running: RunningIndex<Value>): Promise<void
   for (const { id, changesAt } of overlay.entries.values())
     if (changesAt <= nowMs && !overlay.stale.has(id)) overlay.markStale(id)
   await inBatches([...overlay.stale.keys()], async id => {
+    // A *mark* is a new object each time that the entry is marked as stale.
     const mark = overlay.stale.get(id)
     if (mark === undefined) return
     const entry = await readEntry(running, id)
@@ -206,7 +207,8 @@ export async function findEntries<Value>(
       }
     })
     if (corrected.size > correctedBefore) continue
-    // The cache `read` keeps only the entries that are shown, and that are not in the overlay.
+    // A live value passes `read` to its next query. Entries that are not shown are dropped from it,
+    // which bounds its size. So are those in the overlay, which that query then reads afresh.
     for (const id of read.keys())
       if (!entries.has(id) || running.overlay.entries.has(id)) read.delete(id)
     return { ...result, entries: rows.flatMap(({ id }) => entries.get(id) ?? []) }

@@ -12,8 +12,8 @@ export type IndexableCollection<Value> = Pick<
 >
 
 /**
- * One part of a key. Parts sort as `null`, `false`, `true`, numbers, and then texts by their UTF-16
- * code units.
+ * One part of an index's key, which is what an entry is sorted and found by. Parts sort as `null`,
+ * `false`, `true`, numbers, and then texts by their UTF-16 code units.
  */
 export type IndexKeyPart = string | number | boolean | null
 
@@ -120,7 +120,7 @@ export interface IndexProgress extends Known {
   readonly isWhole: boolean
   /** True when it also has all changes that the list's owners have reported. */
   readonly isCurrent: boolean
-  /** How many entries a build has been through, in this visit and in earlier ones. */
+  /** How many entries a build has been through, including those before a reload or restart. */
   readonly entries: number
   /** Why the index is kept in memory only, such as `ERR_QUOTA`. Its results are still right. */
   readonly storageError: StoreError | undefined
@@ -166,8 +166,9 @@ export interface Index<Value, Key extends IndexKey = IndexKey> {
    */
   progress(): Live<IndexProgress>
   /**
-   * Resolves when the index is whole, and has every change that the list's owners have now. On a
-   * member of a group, that is its own replica. A client waits for a server.
+   * Resolves when the index is whole, and has every change that the list's owners have now. A
+   * member of a group stores the whole list, so it waits only for the changes in its own replica. A
+   * client waits for a server.
    *
    * @example await byTime.current({ signal: AbortSignal.timeout(10_000) })
    */

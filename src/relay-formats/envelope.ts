@@ -1,7 +1,8 @@
 /**
  * The unencrypted frame around a *segment*, which is one batch of edits in a group's mailbox. The
- * relay reads the header, and checks the signature against the mailbox's id, so it needs no
- * accounts. A *listing* is the names of a mailbox's segments (`listing.ts`).
+ * relay reads the header, and checks the signature. The mailbox's id is the public key for that
+ * check, so the relay needs no accounts. A *listing* is the names of a mailbox's segments
+ * (`listing.ts`).
  *
  * The sizes below are in bytes, and numbers are big-endian.
  *
@@ -15,6 +16,7 @@ import { sha256 } from '../dynamo/core/bytes/hash.ts'
 import { digestBytes } from './listing.ts'
 
 export interface SegmentHeader {
+  /** The segment's number in its mailbox, by which a later segment names it in `replaces`. */
   readonly number: number
   /**
    * The digest of the listing as the writer has read it. An append is a compare-and-swap: the relay

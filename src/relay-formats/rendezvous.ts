@@ -17,6 +17,7 @@ export const relayService = 'dynamesh relay'
 /** A refusal has no code, so peers recognise this refusal by its text, which must never change. */
 export const replacedMessage =
   'Another process with the identity of this peer has connected to the relay.'
+/** The size of the circuit's number at the start of a binary message. */
 export const headerBytes = 4
 export const chunkBytesMax: number = 32 * 1024
 /**
@@ -78,7 +79,10 @@ export type RelayMessage =
   | Arrival
   /** `registered` is sent after an `arrived` for each peer that was there before. */
   | { readonly type: 'registered' }
-  /** `needsTopic` is true if the relay takes a socket for each topic, at its URL with `?topic=`. */
+  /**
+   * `needsTopic` tells the peer that this relay serves only one topic on a socket. The peer must
+   * open a socket for each topic, and name the topic by `?topic=` in the URL.
+   */
   | { readonly type: 'refused'; readonly message: string; readonly needsTopic?: unknown }
   | { readonly type: 'left'; readonly peer: PeerId }
   /** `peer` is the other end. A peer chooses odd numbers for circuits, and the relay even ones. */

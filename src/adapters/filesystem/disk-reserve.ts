@@ -58,7 +58,10 @@ export class DiskReserve {
     this.#ballastBytesMax = Math.floor(Math.min(bytes, diskReserveBytesDefault) / 2)
   }
 
-  /** True if the last check has found the disk within about one reserve of being full. */
+  /**
+   * True if new values will soon be refused: the last check has found less free space than about
+   * twice the reserve, or than the reserve plus what a compaction needs.
+   */
   get isNear(): boolean {
     const marginBytes = Math.max(this.#reserveBytes, OPENING_BYTES)
     const hasChecked = this.#checkAtMs > 0
@@ -67,7 +70,10 @@ export class DiskReserve {
     )
   }
 
-  /** False if the disk has so little space that a compaction would fail, and use up the ballast. */
+  /**
+   * False if the disk has so little space that a compaction would fail. LevelDB would then have to
+   * be opened again, which uses up the ballast.
+   */
   async mayCompact(): Promise<boolean> {
     return (await diskSpace(this.#folder)).freeBytes >= OPENING_BYTES
   }

@@ -104,7 +104,10 @@ async function readPeerList(url: URL, signal: AbortSignal): Promise<PeerList> {
   }
 }
 
-/** Only Node.js tells why a request failed. In a page, the console does. */
+/**
+ * Makes the error for a request that got no answer. Under Node.js, `cause` tells whether a bad
+ * certificate was the reason. A page cannot find that out, so its message points to the console.
+ */
 export function unanswered(url: URL, cause: unknown): PeerListError {
   const code = String(
     (cause as { readonly cause?: { readonly code?: unknown } } | undefined)?.cause?.code
@@ -146,7 +149,7 @@ export function webSocketAddress({ protocol, hostname, port }: URL): string {
   return protocol === 'https:' ? `/${host}/tcp/${port || 443}/wss` : `/${host}/tcp/${port || 80}/ws`
 }
 
-/** The body, or nothing if it is too long. */
+/** Reads the body as text. A body of more than `peerListBytesMax` gives the empty text. */
 export async function boundedText({ body }: Response): Promise<string> {
   if (body === null) return ''
   const reader = body.getReader()

@@ -1,5 +1,6 @@
 /**
- * The reads of a materialized view, which must be at least as new as any change feed.
+ * The reads by which a materialized view computes its rows. Each must see every write that a change
+ * feed has announced.
  *
  * A feed follows one of a list's owners (the peers that store it), so it can announce a write that
  * only this owner has so far. The view then reads the entry, to compute its row. A quorum read
@@ -123,9 +124,9 @@ export class Reads {
       try {
         return fromOwners(await read(this.#allOwners()))
       } catch (error) {
-        // `#allOwners` sets no `r` if the list has a single owner, or under full replication. A
-        // degraded read would then need the same one replica that has just failed, so the error is
-        // passed on.
+        // `#allOwners` sets no `r` if the list has a single owner, or under full replication. The
+        // failed read has then needed only one replica. A degraded read could not do with fewer, so
+        // the error is passed on.
         if (!isOutage(error) || this.#allOwners().r === undefined) throw error
         this.#degradeUntil(read)
       }

@@ -32,8 +32,8 @@ export async function changeByBackEnd(
 ): Promise<Outcome> {
   const { peer } = memberships
   // A server whose disk is full takes an intent record only if its id is marked as a removal. The
-  // record is the change's first write, so other changes are refused before they have begun, and
-  // are not left half done.
+  // record is the change's first write. So on a full disk, a change that is no removal is refused
+  // before it has begun, and is not left half done.
   const isGrowth = await addsMembers(memberships, team, change)
   const isRemoval = !isGrowth && change.type !== 'invite' && change.type !== 'rename'
   const id = randomDigits() + (isRemoval ? removalMark : '')
@@ -45,7 +45,8 @@ export async function changeByBackEnd(
   })
   const outcome = await memberships.agree(team, change, undefined, id)
   if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
-  // The change is made. An intent record that stays only has the team settled once more.
+  // The change is complete, so a failure here is ignored. If the intent record stays, the team is
+  // merely settled once more.
   await intents.delete(id, null, { force: true }).catch(() => undefined)
   return outcome
 }

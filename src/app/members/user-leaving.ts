@@ -17,15 +17,16 @@ import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored
 type Dependencies = Omit<EraserDependencies, 'onError'>
 
 /**
- * A team that a page creates has the id `HASH GENERATION:RANDOM`, without the space
- * (`../model/ids.ts`). `HASH` is the hash of the founder's name, and her *generation* is a number.
- * Her ticket lets her write under all ids with her hash and her present generation, so that she can
- * fill a new team offline. A new generation ends that right for the earlier ids. So over time, she
- * may have written under several generations.
+ * The id of a team that a page creates has three parts (`../model/ids.ts`): the hash of the
+ * founder's name, directly followed by her *generation*, which is a number, and then a colon and
+ * random digits. Her ticket lets her write under all ids with her hash and her present generation,
+ * so that she can fill a new team offline. A new generation ends that right for the earlier ids. So
+ * over time, she may have written under several generations.
  *
- * A team's list is named `COLLECTION:ID`, with a backslash before the id's colon. `eraseOrphans`
- * looks for the names that begin with `COLLECTION:HASH`, and this pattern matches what follows: any
- * generation in base 36, that backslash, and then `:`, `/` or the end of the name.
+ * A team's list is named `COLLECTION:ID`, in which a backslash escapes the id's colon.
+ * `eraseOrphans` looks for the names that begin with the collection and her hash. This pattern
+ * matches what comes next: any generation in base 36, and the backslash. A team's name goes on with
+ * `:`. The pattern also accepts `/` or the end of the name there, which makes no valid team id.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
@@ -58,6 +59,7 @@ export async function prepareToLeave(memberships: Memberships, user: string): Pr
       preparedTeams.push(id)
       const change = { type: 'prepare-erase', user } as const
       const { refusal } = await memberships.agree(id, change, undefined, randomDigits())
+      // This refusal also covers a team that must not be deleted with its only member.
       if (refusal === 'last admin')
         throw new StoreError(
           'ERR_CONFLICT',

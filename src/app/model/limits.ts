@@ -81,6 +81,7 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
   const fields = verb === 'delete' ? limits.delete || undefined : limits[verb]
   if (fields === undefined || (field !== undefined && !hasField(fields, field))) return false
   if (limits.if === undefined) return true
+  // Without the entry's value, `if` cannot be asked. The answer is then yes only for an add.
   if (entry?.value === undefined) return verb === 'add'
   const { id, value } = entry
   const before = verb === 'add' ? undefined : value
@@ -88,7 +89,8 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
   try {
     return conditionErrorOf(limits, { ...who, id, before, after }) === undefined
   } catch {
-    // The write would be refused, and its error has the cause. One entry must not stop a render.
+    // If `if` throws, the write itself would be refused, with an error that tells the cause. Here
+    // the answer is just no, because pages call `can` while they render.
     return false
   }
 }

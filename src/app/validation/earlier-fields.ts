@@ -5,10 +5,11 @@
  * is deployed. But the field may also have been dropped. Say that Ben edits `colour` offline, and
  * that evening a deploy drops that field. His write must not wait for a model that will never come.
  *
- * After a rollback to an older model, the fields of the newer model look dropped too. A write to
- * such a field is stored, and its value takes effect when the newer model is deployed again. Ben
- * could use that to set a field that his role may not set. So each field is stored with the roles
- * that may not set or edit it, and those limits still apply after the field is dropped.
+ * After a rollback to an older model, the fields of the newer model look dropped too, unless that
+ * model has a higher `revision`. A write to such a field is stored, and its value takes effect when
+ * the newer model is deployed again. Ben could use that to set a field that his role may not set.
+ * So each field is stored with the roles that may not set or edit it, and those limits still apply
+ * after the field is dropped.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { DataType } from '../../store/api/data-types.ts'
@@ -48,7 +49,8 @@ export async function rememberFields(
     try {
       return await rememberOnce(peer, model, earlier, signal)
     } catch (error) {
-      // A back end may start before its servers do, and a full server is reported elsewhere.
+      // A `StoreError` is only retried, and not reported. A back end may simply have started before
+      // its servers, and a server whose storage is full is reported by other code.
       if (!isStoreError(error)) onError(error)
     }
     await pause(realEnvironment, jitteredBackoffMs(realEnvironment, failures, backoff), signal)
@@ -64,7 +66,8 @@ async function rememberOnce(
   const memory = peer.collection(reservedKeys.modelFields, { of: set() })
   const { value: stored = [] } = await memory.get('all', { signal })
   const all = stored.map(element => JSON.parse(element) as Remembered)
-  // A model of a later revision is that of a deploy which has yet to reach this server.
+  // Fields of a higher revision than this model's do not count as dropped, because their deploy may
+  // still reach this server.
   const known = all.flatMap(([since, field]) => (since <= revision ? [field] : []))
   const present = [...collections.values()].flatMap(fieldsOf)
   const placeOf = ({ collection, path }: EarlierField): string => JSON.stringify([collection, path])

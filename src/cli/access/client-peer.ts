@@ -1,7 +1,7 @@
 /**
  * A peer that a command makes for itself: a member of weight 0 that stores nothing, listens
  * nowhere, and is gone when the command ends. Used with `--join` or an invite, when no peer runs on
- * this machine.
+ * this machine. This file calls that peer a *client*, although it is admitted as a member.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
@@ -118,7 +118,8 @@ function peerAccess(peer: Peer, w: number): Access {
 
 /**
  * A new client may not be connected to enough owners yet. While it has not reached all members, a
- * read that misses its quorum is retried after each new connection.
+ * read is retried after each new connection if it has missed its quorum, or if its result is not
+ * from the owners.
  */
 async function readWhileConnecting<Result extends Pick<GetResult, 'from'>>(
   peer: Peer,

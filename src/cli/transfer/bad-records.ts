@@ -47,6 +47,7 @@ export class BadRecords {
     }
   }
 
+  /** Returns one error that lists the bad records. `ending` is the end of its message. */
   error(ending: string): StoreError {
     const problems = this.#problems
       .toSorted((one, other) => one.line - other.line || one.column - other.column)
@@ -76,7 +77,8 @@ export class BadRecords {
  * has that field once.
  */
 function fieldIn({ text }: RecordText, why: string): number | undefined {
-  // The name is taken from the message: that of a data type, or one that quotes a column.
+  // The field's name is parsed out of `why`. A data type's message begins with "The field NAME does
+  // not fit", and the other messages have the name in quotes.
   const [, mistyped, unknown] =
     /^The field (.+?) does not fit|(?:got one with|no field for|in the column) "(.*?)"/.exec(why) ??
     []

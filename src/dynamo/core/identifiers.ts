@@ -14,8 +14,9 @@ export type PeerId = Branded<'PeerId'>
 export type ReplicaId = Branded<'ReplicaId'>
 /**
  * The writer that a version vector names: one replica's copy of one key. It is the replica id and a
- * 32-bit *epoch*, 12 bytes as 24 hexadecimal digits. An actor lasts until that copy is lost, or
- * until contexts have forgotten the actor.
+ * 32-bit *epoch*, 12 bytes as 24 hexadecimal digits. The epoch is a number that the peer draws from
+ * a counter when it creates the copy. The peer draws a new one, and so writes as a new actor, if
+ * the copy was lost, or if contexts have dropped the old actor from their vectors.
  */
 export type Actor = Branded<'Actor'>
 /**
@@ -77,8 +78,9 @@ export function requestOf(request: RequestId, value: Uint8Array | undefined): Re
 }
 
 /**
- * Appends a 32-bit number as 8 hexadecimal digits. It uses `join` and not `+`, because the engine
- * stores the result of `+` in two pieces, which is several times slower to encode and look up.
+ * Appends a 32-bit number as 8 hexadecimal digits. It uses `join` and not `+`, because the
+ * JavaScript engine stores the result of `+` in two pieces, which is several times slower to encode
+ * and look up.
  */
 function withHexWord(start: string, word: number): string {
   return [start, wordAsHex(word)].join('')

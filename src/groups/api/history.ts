@@ -1,7 +1,8 @@
 /**
  * The public types of `dynamesh/groups/history`. A *record* says who has changed an entry, when,
  * and from what to what, and is signed by that person. It has nothing to do with a replica's record
- * of a key. A *line* is a record as the app reads it, after its signature was verified.
+ * of a key. A *line* is a record as the app reads it, after its signature was verified. The *bin*
+ * has the line of the last delete of each entry that is still deleted.
  */
 import type { DataTypeCollection, Known } from '../../store/api/collections.ts'
 import type { Live } from '../../store/support/live.ts'
@@ -16,9 +17,9 @@ export interface KeepHistoryOptions {
 export interface GroupHistoryCalls {
   /**
    * Returns the collection with a history: its `put`, `update` and `delete` leave signed records,
-   * also in a batch, and `clear` leaves one for each entry. A move leaves none. It needs a data type
-   * (`of`), and a peer of `groups.open`. It is cheap, so a component may call it in each render.
-   * Throws `ERR_OPTIONS`.
+   * also in a batch, and `clear` leaves one for each entry. Moving an entry leaves no record. The
+   * collection needs a data type (`of`), and a peer of `groups.open`. The call is cheap, so a
+   * component may call it in each render. Throws `ERR_OPTIONS`.
    *
    * When a write resolves, its record is stored too. Typing in one field leaves one record, after a
    * pause of two seconds or when the page is hidden. A write that changes nothing leaves no record.
@@ -67,9 +68,9 @@ export interface SignedLine<Value = unknown> {
   /** The same after the change. A deleted entry has `undefined`. */
   readonly after: Partial<Value> | undefined
   /**
-   * True if both are left out, so that the line cannot be restored. That is so if the record would
-   * have over 256 KiB, or if the values do not fit this page's data type, as with an edit from
-   * before an `upgrade`.
+   * True if `before` and `after` are left out, so that the line cannot be restored. That is so if
+   * the record would have over 256 KiB, or if the values do not fit this page's data type, as with
+   * an edit from before an `upgrade`.
    */
   readonly lacksValues?: true
 }
@@ -127,12 +128,11 @@ export interface SignedHistory<Value> {
   /**
    * Undoes the change of a line: it sets the edited fields back, brings a deleted entry back, or
    * deletes an added entry. The restore has a line of its own. If Ada and Ben both restore the same
-   * line, it takes effect only once. It resolves to false if there is nothing to undo. It fails
-   * like a write, and with `ERR_CONFLICT` if the line lacks its values, or if it is the line of an
-   * edit and the entry has been deleted since.
+   * line, it takes effect only once. A deleted entry comes back upgraded, and without its expiry.
    *
-   * A deleted entry comes back upgraded, and without its expiry. A line whose record has expired
-   * fails with `ERR_CONFLICT` too.
+   * It resolves to false if there is nothing to undo. It fails like a write. It also fails with
+   * `ERR_CONFLICT` if the line lacks its values, if its record has expired, or if it is the line of
+   * an edit and the entry has been deleted since.
    *
    * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin()) await past.restore(line)
    */

@@ -8,8 +8,9 @@
  * rows, but never too few, and a query checks each row that it names.
  *
  * The *catalog* is one key that lists the table's indexes for all servers. A new index is
- * *backfilled* with the rows that exist already. A row changes by Paxos, and to *fence* it is to
- * read it so that a change in flight either takes effect or must retry (`register.ts`).
+ * *backfilled* with the rows that exist already. A row changes by Paxos (`register.ts`). *Fencing*
+ * a row is a read that also settles each change in flight: that change either has taken effect, and
+ * the read shows it, or has to start again.
  */
 import type { Context } from '../../store/api/keys.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
@@ -42,7 +43,7 @@ export class Indexes {
     )
   }
 
-  /** Resolves when the declared indexes are backfilled, and so cover rows older than themselves. */
+  /** Resolves when the declared indexes are backfilled, so that they cover all rows. */
   built(): Promise<void> {
     return (this.#building ??= this.#build().catch((error: unknown) => {
       this.#building = undefined
@@ -171,8 +172,9 @@ export class Indexes {
       .map(({ fields }) => fields)
       .filter(fields => catalog.get(fields.join(',')) !== true)
     if (missing.length === 0) return
-    // Once the index is in the catalog, all servers write its entries for the rows that they
-    // change. The backfill then covers the older rows.
+    // The indexes first enter the catalog as not built (`false`). From then on, all servers write
+    // their entries for the rows that they change. The backfill covers the older rows, and only
+    // then are the indexes marked as built.
     await this.#addToCatalog(missing, false)
     await this.#backfill(missing)
     await this.#addToCatalog(missing, true)

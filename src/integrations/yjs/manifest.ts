@@ -5,7 +5,11 @@
  * A deleted document may leave records behind, and a new one may get the same key. So each record
  * is tagged with an *edition*, a random number that is drawn when a document is begun
  * (`editions.ts`). The key's value is the *manifest*: the list of the editions whose records are
- * valid. If the value is no such list, as in a document of 0.2.0, all records are valid.
+ * valid.
+ *
+ * Release 0.2.0 had no editions. A key's value that is no manifest, such as one of that release, is
+ * *foreign*, and makes all records valid. A manifest tells that release's records apart by their
+ * time: those up to its `deletedUntil` belong to a deleted document.
  *
  * Each open `Doc` writes its records under one edition, its *own*. Three calls put that edition into
  * the key, and differ in when they write:
@@ -36,7 +40,8 @@ export class Manifest {
   /**
    * `'unlisted'`: the `Doc` has no edition yet. `'written'`: the `Doc` has put its edition into the
    * key, and the watch does not show that yet. `'listed'`: the watch shows it. `'deleted'`: the
-   * watch showed it, and no longer does. `'refused'`: the owners have not taken that write.
+   * watch showed it, and no longer does. `'refused'`: the owners have refused the `Doc`'s write of
+   * the key.
    */
   #stage: 'unlisted' | 'written' | 'listed' | 'deleted' | 'refused' = 'unlisted'
   #merging: Promise<unknown> | undefined
@@ -142,11 +147,13 @@ export class Manifest {
     const { key: shown, isCurrent, stored } = this.#reader
     const { key, items } = this.#dependencies
     // If the log has records and the key has no value, `editionsOf` may conclude that the document
-    // was deleted. It then moves `deletedUntil` past those records, which makes those of 0.2.0
-    // invalid for good. But while the reader has not caught up with the owners (`isCurrent`), the
-    // key's value may just not have arrived yet. So `editionsOf` then gets no records.
+    // was deleted, and raise `deletedUntil` to the time of the last record. The records of release
+    // 0.2.0 would then be invalid for good. But until the reader has caught up with the owners
+    // (`isCurrent`), the key's value may just not have arrived yet. So until then, `editionsOf`
+    // gets no records.
     const records = isCurrent ? stored : []
     const replacing = shown && this.#putReplacing(shown, records)
+    // The 0 is `deletedUntil`, so this manifest makes no record of release 0.2.0 invalid.
     return replacing ?? { key, value: valueOf([items.edition], 0) }
   }
 
@@ -181,16 +188,16 @@ export class Manifest {
    * `records` are those of the log. They matter only if the key has no value, to tell which of them
    * a deleted document has left behind.
    *
-   * A *foreign* value, which is no list of editions, is kept as it is. If there are several foreign
-   * values, one would be lost, so the result is `undefined`.
+   * A foreign value is kept as it is. If there are several foreign values, one would be lost, so
+   * the result is `undefined`.
    */
   #valueReplacing(
     { values, siblings }: Omit<Shown, 'context'>,
     records: Reader['stored']
   ): Uint8Array | undefined {
     const { items } = this.#dependencies
-    // `deletedUntil` is passed on unchanged. It is the hybrid time up to which records without an
-    // edition, which release 0.2.0 wrote, belong to a deleted document.
+    // A key with a foreign value gets no manifest. Release 0.2.0 stored `emptyUpdate` there, which
+    // has no content, and so is kept only if the key has no other foreign value.
     const { counted: validEditions, deletedUntil } = editionsOf(siblings, records)
     const [foreign = emptyUpdate, ...more] = values.filter(
       value => listIn(value) === undefined && !equalBytes(value, emptyUpdate)

@@ -53,7 +53,8 @@ export async function dispatch(
     return responseOf(isForAlbum ? withFilesHeader(answer) : answer)
   }
   const { address } = callerOf(request)
-  // Albums may use only half of an address's daily requests, so that its edits still get through.
+  // Requests for albums are refused once half of an address's daily requests are used up. The other
+  // half is spared, so that the address's edits still get through.
   const sparedRequests = isForAlbum ? limits.addressDailyRequestsMax / 2 : 0
   if (!requests.has(address, 1 + sparedRequests) || !requests.tryTake(address, 1))
     return refuse(
@@ -69,6 +70,7 @@ export async function dispatch(
     return refuse(503, 'storage', failureText)
   } finally {
     // The time for which the request has kept an object awake is charged as further requests.
+    // `requestCost.awakeMs` is the share of a request that one millisecond counts for.
     requests.take(address, (clock.monotonicMs() - startMs) * requestCost.awakeMs)
   }
 }

@@ -20,10 +20,13 @@ import { refusal } from './refusal.ts'
 
 /**
  * How often the heartbeats on members' WebSockets make this process check its claim. Each check
- * lists the claims, which S3 bills, so it must be rare. But say that a newer process has claimed
- * the bucket, and Ada announces her group's new link through it. This process does not see that
- * append, so its answers to Ben's heartbeats (*pongs*) tell him that nothing has changed. He trusts
- * such an answer for 30 seconds, and the interval is half of that.
+ * lists the claims, which S3 bills, so checks should be rare.
+ *
+ * But they must not be too rare. Say that a newer process has claimed the bucket, and Ada removes
+ * Cy by announcing a new link through that process. This process does not see her append. Its
+ * answers to Ben's heartbeats (*pongs*) tell him that nothing has changed, so he goes on syncing
+ * with Cy. A member may act on such an answer for 30 seconds, and this process checks twice as
+ * often.
  */
 const claimCheckEveryMs = 15_000
 
@@ -127,7 +130,11 @@ export class MailboxStore extends MailboxServer {
     await this.#catalog?.flush()
   }
 
-  /** Repeats a claim that a full bucket has refused. Rejects while the bucket is still full. */
+  /**
+   * Returns a catalog that takes writes. If the bucket was too full for the claim, the catalog is
+   * read-only. Its claim is then abandoned, which makes `#current` claim the bucket anew. Rejects
+   * while the bucket is still full.
+   */
   async #writable(catalog: Catalog): Promise<Catalog> {
     if (!catalog.claim.isReadOnly) return catalog
     await this.#bucket.probeIfFull()

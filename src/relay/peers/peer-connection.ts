@@ -76,6 +76,7 @@ export class PeerConnection implements ConnectionIdentity {
     return this.#queuedBytes
   }
 
+  /** Hands a message to the socket at once, ahead of all that waits in `queue`. */
   send(message: RelayMessage | Uint8Array): void {
     if (!this.#socket.isOpen) return
     const data = message instanceof Uint8Array ? message : JSON.stringify(message)
@@ -84,6 +85,7 @@ export class PeerConnection implements ConnectionIdentity {
     this.#socket.send(data, () => this.#release(bytes))
   }
 
+  /** Puts a circuit's bytes into `queue`, in which the circuits take turns. */
   enqueue(circuit: number, bytes: Uint8Array): void {
     if (!this.#socket.isOpen) return
     this.#addQueuedBytes(bytes.length + queueEntryBytes)
@@ -136,7 +138,8 @@ export class PeerConnection implements ConnectionIdentity {
 
   /**
    * The heartbeat's timer prevents hibernation. So on a host that hibernates, it runs exactly while
-   * bytes are queued: an idle peer then costs nothing, and no queued byte is forgotten.
+   * bytes are queued: an idle peer then costs nothing, and the host never drops its memory while
+   * that holds unsent bytes.
    */
   #updateHeartbeat(): void {
     const { clock, hibernates } = this.#host

@@ -120,16 +120,15 @@ export interface PartCalls {
    * Resolves when each write that is in the outbox now is on a server, or refused. That includes
    * actions. It does not wait for later writes, so it also ends while the user goes on typing.
    *
-   * An action may be waiting for a part of your own. If that part called `sent`, each would wait
-   * for the other for ever. So once only such actions are left, `sent` waits for them for at most
-   * five seconds of being online.
+   * If a part of your own calls `sent` before it sends its work, pass `exceptActions: true`. An
+   * action may be waiting for that very work, so the part and the action would wait for each other.
+   * Without the option, once only such actions are left, `sent` waits for them for at most five
+   * seconds of being online.
    *
-   * With `replicas: 'all'`, it waits until an always-on copy has all earlier writes of this device.
-   * Where the cluster has no server, or its last one has left or was evicted, it waits for none.
-   * There, `shared: true` waits for another member or a mailbox.
-   *
-   * A part of your own that sends its work after the writes passes `exceptActions: true`, because
-   * an action may be waiting for that very work.
+   * With `replicas: 'all'`, it waits until a server, such as a group's always-on copy, has all
+   * earlier writes of this device. If the cluster has no server, or its last one has left or was
+   * evicted, it does not wait for a server. Pass `shared: true` to wait for another member or a
+   * mailbox.
    *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */

@@ -72,13 +72,18 @@ export interface PeerStatus {
   readonly replicaId: string
   /** Name of the cluster. */
   readonly cluster: string
-  /** Only under a replaced or read-only link: the `cluster` of the group's first invite. */
+  /**
+   * The `cluster` of the group's first invite. It is set only if this peer uses a later link, or a
+   * read-only one.
+   */
   readonly firstCluster?: string
   /**
-   * `isolated` while no other member can be reached though some are known or there is an address to
-   * join by; `storage-lost` while the storage is gone: nothing is served then, until it can be
-   * opened again. A peer that `createPeer` has returned is past `starting`. A server is also
-   * `joining` while copies move for its new weight or zone.
+   * Where the peer is in its life. A peer that `createPeer` has returned is past `starting`. A
+   * server is also `joining` while copies move for its new weight or zone.
+   *
+   * A peer is `isolated` while it reaches no other member, although it knows some or has an address
+   * to join by. It is `storage-lost` while its storage is gone, and serves nothing until the
+   * storage can be opened again.
    */
   readonly state:
     | 'starting'
@@ -143,7 +148,10 @@ export interface PeerStatus {
   readonly backgroundRecordsPerSecond: number
   /** True while `cutNetwork` has cut the network. */
   readonly networkCut: boolean
-  /** Lies and floods that this peer has seen since it started: at most 64 reports. */
+  /**
+   * What other members have done against the protocol since this peer started, such as making false
+   * claims or flooding it. There are at most 64 reports.
+   */
   readonly misconduct: readonly MisconductReport[]
   /** True while this peer owns nothing yet; see `settleMs`. */
   readonly settling: boolean

@@ -45,7 +45,9 @@ export async function mergeStorage(
 ): Promise<void> {
   const targetEngine = PublicPeer.internalsOf(to).engineLink
   targetEngine.mustRun()
-  // A *frozen* peer takes no writes, so no edit can arrive after its data has been copied.
+  // A frozen peer takes no writes, so no edit can arrive after its data has been copied. This
+  // option freezes only a peer that starts here. Another tab may run the old peer, now or later, so
+  // `freezeAndMerge` also has a mark stored that freezes it.
   const frozen = { ...from, [startsFrozen]: true }
   const old = await createPeer(frozen)
   try {

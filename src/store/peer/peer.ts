@@ -6,6 +6,8 @@
  *
  * `engineLink.call(name, caller, ...arguments)` makes such a call. `caller` has what cannot be
  * copied to another tab: the abort `signal`, and `back`, a function that the engine calls in turn.
+ * A request's checked options contain its `signal`, so they are often passed twice: as `caller`,
+ * and as an argument.
  *
  * A page loads this file before the engine, so it must import nothing that runs the protocol.
  */
@@ -204,8 +206,8 @@ export class PublicPeer extends EventTarget implements Peer {
     options?: PutOptions
   ): Promise<PutResult> {
     return rejecting(() => {
-      // `preparing` runs the checks, and has a failure shown in the key's sync state. `afterClear`
-      // holds the write back while a `deleteList` of its list is under way.
+      // `preparing` runs the checks. If one throws, the key's sync state shows that failure too.
+      // `afterClear` holds the write back while a `deleteList` of its list is under way.
       const [bytes, stored, request, seen] = preparing(
         this.#engineLink,
         key,
@@ -267,8 +269,8 @@ export class PublicPeer extends EventTarget implements Peer {
         }
       }
       return this.#internals.clearings.afterClear(bytes, () =>
-        // With the policy `'always'`, a device that is still connecting waits for the owners. A key
-        // that stays unknown fails the update, and never counts as absent.
+        // `'always'` says when the update's read waits for the owners: also while the device is
+        // still connecting. A key that stays unknown fails the update, and never counts as absent.
         this.#engineLink.call('update', { signal: request.signal, back }, bytes, 'always', request)
       )
     })
@@ -345,6 +347,7 @@ export class PublicPeer extends EventTarget implements Peer {
       'shared'
     ])
     const signal = reader.signal('signal')
+    // The outbox calls actions *dependent* writes. This flag leaves them out of the wait.
     const dependents = reader.boolean('exceptActions', false)
     const shared = reader.boolean('shared', false)
     reader.finish()

@@ -62,6 +62,7 @@ export async function findLevelFiles(path: string, isThorough = false): Promise<
       : !isTableSound(bytes)
     if (isDamaged) damaged.push(name)
   }
+  // The shutdown marker is a second way to notice a lost log, if the manifest has shown no loss.
   const gone = found.isIncomplete ? [] : newestLogIfGone([...flushedLengths.keys()], found.names)
   if (damaged.length + gone.length === 0) return { ...found, damaged }
   const unreported = [...damaged, ...gone].filter(
@@ -96,6 +97,8 @@ async function compareWithManifest(
     names,
     hasRows: names.some(name => sizes.get(name) !== 0),
     unnamed: undefined,
+    // This value stands only if no manifest can be read. Rows then count as lost if no table or log
+    // is left.
     isIncomplete: names.length === 0
   }
   const current = (await unlessMissing(readFile(join(path, currentFile), 'latin1'))) ?? ''

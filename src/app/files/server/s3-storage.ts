@@ -55,8 +55,8 @@ const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
  * files. They also download from the bucket. The bytes pass through your server only when a file is
  * requested by its URL.
  *
- * If the app already has uploads in its folder, this storage does not move them into the bucket.
- * The variable `DYNAMESH_FILES` does.
+ * If the app already has uploads in its folder, this storage does not move them into the bucket. To
+ * have them moved at the next start, name the bucket in the variable `DYNAMESH_FILES` instead.
  *
  * @example const storage = s3Storage({ bucketUrl: 'https://s3.example/files', accessKeyId: 'app', secretAccessKey: secret })
  */
@@ -92,6 +92,7 @@ export function s3Storage(
     for (const folder of users.sort()) {
       // Folders with a dot are the storage's own. The users before `after` were on earlier pages.
       if (folder.startsWith('.') || folder < after.slice(0, folder.length)) continue
+      // Subgroups lie in several folders of a user, so their files are sorted here too.
       const files = hasSubgroups
         ? await sorted(filesBelow(`${folder}${group}`))
         : filesBelow(`${folder}${group}/`, after)
@@ -127,7 +128,8 @@ export function s3Storage(
       sizeOf: path => bucket.sizeOf(path),
       readRange: async (path, start, end) => {
         const range = await bucket.read(path, start, end)
-        // The file was deleted a moment ago, or while its download waited.
+        // The file was deleted a moment ago, or while its download waited. No tombstone is read
+        // here, so the error only says that the file is missing (`false`).
         if (range === undefined) throw missingError(false)
         return range
       },

@@ -4,7 +4,8 @@
  * by the bytes of a value. The answer is read whole (`call`), line by line (`callLines`) or as a
  * stream (`download`). If a write is interrupted, the command asks the peer to cancel it and
  * briefly waits for the answer, which says whether the write happened. An interrupted read just
- * closes the connection. If the peer hangs, an interruption, or an idle timeout, ends the wait.
+ * closes the connection. The wait for a peer that hangs ends when the user interrupts it, or after
+ * an idle timeout.
  */
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -63,6 +64,7 @@ export async function call(
 ): Promise<Uint8Array> {
   if (signal?.aborted === true)
     throw new StoreError('ERR_ABORTED', 'The request was given up before it was sent.')
+  // `via` says by which way a write was made, and the peer records it as part of the author.
   const head = { ...fields, via: currentAuthor()?.via }
   if (signal === undefined || callAt(operation)?.isWrite !== true)
     return ask(socket, operation, encodeFrame(head, value), head, signal)

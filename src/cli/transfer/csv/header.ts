@@ -43,8 +43,9 @@ const linesMax = 100
 const charactersMax = 1024 * 1024
 
 /**
- * The header is the row with the most expected names. A tie goes to the row with the most words,
- * and then to the first row. Returns `undefined` for a file without cells.
+ * The header is the row with the most expected names. A tie goes to the row with the most *words*,
+ * which are cells that begin with a letter or an underscore, and then to the first row. Returns
+ * `undefined` for a file without cells.
  */
 export async function findHeader(
   chunks: AsyncIterable<string>,
@@ -68,7 +69,10 @@ export async function findHeader(
   return best
 }
 
-/** Parses each of the first lines with each separator, and returns the rows that have any name. */
+/**
+ * Parses each of the first lines with each separator, and returns the rows that have an expected
+ * name or a word.
+ */
 function candidatesIn(
   start: string,
   separator: string | undefined,
@@ -99,7 +103,8 @@ function candidatesIn(
 
 /**
  * Refuses a guess if an earlier row could be the header too. For example, the header `Name,2026`
- * has fewer words than the row `Ada,yes` below it.
+ * has fewer words than the row `Ada,yes` below it. Without this check, Ada's row would be taken for
+ * the header, and would not be imported.
  */
 function mustBeCertain(best: Candidate, candidates: readonly Candidate[]): void {
   const widthOf = ({ names }: Header): number => names.filter(name => name !== '').length

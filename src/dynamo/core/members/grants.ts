@@ -7,7 +7,8 @@
  *
  * Three kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
  * `:presence:hall`, covers no key and no list. A grant for own entries lets its holder write only
- * the items that end in her name, so the key proves the author, and no value has to be read.
+ * the items that end in her *author suffix*, such as `~ada`, which is the grant's field `ending`.
+ * So the key proves the author, and no value has to be read.
  */
 import { equalBytes, toMapKey } from '../bytes/bytes.ts'
 import { entryOfWrite } from '../log-keys.ts'
@@ -69,6 +70,7 @@ export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | 
   // (`../move-traces.ts`). That list has no limit: a list of ten items may have had more than ten
   // moves, and the addresses expire by themselves.
   if (list === undefined || isAddressList(toMapKey(list))) return undefined
+  // `grantsOverKey` puts the grant with the longest prefix last.
   return grantsOverKey(grants, key).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }
 

@@ -2,12 +2,12 @@
  * A Merkle trie over ring positions (the paper, section 4.7): tells where two replicas differ
  * without looking at what they share.
  *
- * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the
- * next 4 bits choose one of 16 children, and so on; a node with few entries is a leaf. A node's
- * Merkle hash (`MerkleHash`) is the sum modulo 2^64 of the hashes of the *entries* below it, one
- * for each key. So a write only adds a difference to the nodes along one path, and reads no other
- * node. And the trie depends on its entries alone: equal sets have equal sums, in whatever order
- * they were written and deleted.
+ * It has one *entry* for each key, which maps the first 64 bits of the key's position to the hash
+ * of its record. Below each partition the next 4 bits choose one of 16 children, and so on; a node
+ * with few entries is a leaf. A node's Merkle hash (`MerkleHash`) is the sum modulo 2^64 of the
+ * hashes of the entries below it. So a write only adds a difference to the nodes along one path,
+ * and reads no other node. And the trie depends on its entries alone: equal sets have equal sums,
+ * in whatever order they were written and deleted.
  *
  * Because sums add up, a partition's entries need not be in memory. A write changes the partition's
  * sum by the key's old and new hash, and the entries are loaded only when a comparison descends
@@ -147,7 +147,7 @@ export class MerkleTrie {
     return this.#loadStates[partition] !== 'nothing'
   }
 
-  /** Sets a partition's sum without loading its entries. An empty partition is then fully known. */
+  /** Sets a partition's sum without loading its entries. An empty one has none, and so is held. */
   know(partition: number, { high, low, count }: MerkleHash): void {
     if (count === 0) this.#setPartition(partition, 'entries', undefined)
     else this.#setPartition(partition, 'sum', { ...leaf(), high, low, count })
@@ -164,8 +164,8 @@ export class MerkleTrie {
   }
 
   /**
-   * The entries of a partition are about to be given to {@link MerkleTrie.load}. Changes meanwhile
-   * are taken into account.
+   * Begins a new trie for a partition, which {@link MerkleTrie.load} fills. Until `endLoad` puts
+   * that trie in place, `replace` applies each write to it too.
    */
   beginLoad(partition: number): void {
     this.#loading.set(partition, leaf())

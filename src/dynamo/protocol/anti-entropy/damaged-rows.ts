@@ -3,10 +3,10 @@
  * scrub.
  *
  * A row that is still known in memory is written again. Any other is deleted, so that the disk
- * agrees with the memory at the next start. Anti-entropy then brings a deleted copy back from the
- * other owners. A damaged copy also held the counter by which this peer numbers its writes of that
- * key. So the copy that comes back counts under a new actor (a new *epoch*), and no dot is given
- * out twice.
+ * agrees with the memory at the next start. If the row was the copy of a key, anti-entropy then
+ * brings that copy back from the other owners. A damaged copy also held the counter by which this
+ * peer numbers its writes of that key. So the copy that comes back counts under a new actor (a new
+ * *epoch*), and no dot is given out twice.
  *
  * A row that is found damaged at the start was never loaded, so it cannot be rewritten from memory.
  * If it held a member's record, the peer learns that from other peers again. And the peer takes a
@@ -89,8 +89,8 @@ export class DamagedRows extends Machine<DamagedRowsDependencies> {
 
   /**
    * Repairs one of the peer's own metadata rows. `rows` has the repair of each: a put of its right
-   * content, or a delete. Among the deleted rows are the replica id that a run leaves for the next
-   * (`takeMintingId`), and the stored skew of this peer's clock (`clockLeadKey`).
+   * content, or a delete. For example, `takeMintingId` deletes the replica id that a run leaves for
+   * the next, and `clockLeadKey` is the row with the skew of this peer's clock.
    */
   *#repairMeta({ key }: BatchOperation): Task {
     const { absence, membership, member, fixedRows } = this.dependencies

@@ -121,7 +121,10 @@ export interface FeedServerDependencies
 export class FeedServer extends Machine<FeedServerDependencies> {
   /** The open requests, counted by the peer that sent them. */
   readonly #requestsByPeer = new FairShare<PeerId>()
-  /** A page is held in memory while it is made, and many readers must not starve other requests. */
+  /**
+   * Limits how many pages are read at once. Each page is held in memory while it is made, and many
+   * readers must not starve the peer's other requests.
+   */
   readonly #reads = new Semaphore(rangeScansMax)
   /**
    * Where recent pages ended, by list and hash. Without this, each page of a long catch-up would
@@ -134,7 +137,7 @@ export class FeedServer extends Machine<FeedServerDependencies> {
    */
   readonly #resetPages = new RecentMap<string, CachedPage>(feedResetPagesMax)
 
-  /** The lists that were compared with another owner after the start. */
+  /** The lists for which `#compareOnce` has asked another owner since this peer's restart. */
   readonly #compared = new WeakSet<ListLog>()
   #startedMs = Number.NEGATIVE_INFINITY
 
@@ -257,6 +260,10 @@ export class FeedServer extends Machine<FeedServerDependencies> {
       log.lag = { sum, behind: other, untilMs: this.nowMs + freshStartMs }
   }
 
+  /**
+   * Reads a page's items. A page of a reset lists present items, and leaves the reader's position
+   * at `start`. A `resume` page has the changes since `start`, and moves that position on.
+   */
   *#readPage(
     log: ListLog,
     { task, after }: Request,
@@ -279,8 +286,10 @@ export class FeedServer extends Machine<FeedServerDependencies> {
     // Equal hashes are not enough, because a list can return to an earlier hash. Say that Ada's
     // cursor has the hash H. An item is created, and she gets it, but crashes before she saves the
     // new cursor. The item is deleted, and its tombstone is reaped, so the list's hash is H again.
-    // Were that a match, she would keep the item for ever. Reaping takes a whole grace period, so a
-    // state matches only if this owner had it at most half a grace period after the reader.
+    // Were that a match, she would keep the item for ever. The times tell the two states apart: a
+    // tombstone is kept for a whole grace period, so the second H is at least that much later than
+    // the first. Therefore a state of this owner matches only if its time is at most half a grace
+    // period after the time in the cursor.
     const isMatch = ({ sum, atMs }: ListState): boolean =>
       cursor.some(state => state.sum === sum && atMs <= state.atMs + time.graceMs / 2)
     if (isMatch(present)) return present
@@ -369,6 +378,7 @@ export class FeedServer extends Machine<FeedServerDependencies> {
       position = {
         sum: addHash(position.sum, added),
         number,
+        // The position's time never runs backwards, and a change is dated no later than `present`.
         atMs: Math.max(Math.min(atMs, present.atMs), position.atMs)
       }
     }

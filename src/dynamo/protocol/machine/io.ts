@@ -36,7 +36,7 @@ export class Io {
   #lastId: number
 
   /**
-   * `run` is 32 random bits, drawn anew at each start of the peer. They choose where the message
+   * `run` identifies this start of the peer by 32 random bits. Those bits choose where the message
    * ids begin, so that a late reply to a request from before a restart matches no new request.
    */
   constructor(run: number) {
@@ -59,7 +59,10 @@ export class Io {
     this.#effects.push(effect)
   }
 
-  /** Sends a message. The network lets the request lane overtake the bulk lane. */
+  /**
+   * Sends a message. A connection has two send queues, or *lanes*. Messages in the `'request'` lane
+   * overtake those in the `'bulk'` lane, which is for background traffic.
+   */
   send(to: PeerId, message: Message, lane: Lane = 'request'): void {
     this.emit({ kind: 'send', to, lane, message })
   }

@@ -1,8 +1,9 @@
 /**
  * A peer's subscription to a presence channel (a *room*) at the peer that hosts it. It publishes
  * the states of this peer's participants (*visitors*), renews their leases, and keeps a local copy
- * of the room in a `VisitorTable`. A `Stay` is one visitor's session, and its field `said` is
- * the published state.
+ * of the room in a `VisitorTable`. A `Stay` is the session of one visitor. Its field `said` is the
+ * published state, and its `version` counts the changes of that state. The room as a whole has a
+ * version of its own.
  *
  * An update gets no acknowledgement of its own. A visitor's state is sent again until it appears in
  * the local copy. The answer to each renewal has the host's version of the room, which reveals a
@@ -121,6 +122,8 @@ export class RoomLink extends Machine<LinkDependencies> {
       return this.renew()
     }
     this.#renewal.at(this.#askedMs + (this.#isBehind ? waits.replyMs : presenceMs.renewal))
+    // This peer may not see the room. So its copy is dropped at once, and the next renewal asks
+    // again.
     if (status === 'forbidden') {
       this.#holder.visitorTable.close(this.#source)
       this.#resubscribe()
@@ -189,6 +192,10 @@ export class RoomLink extends Machine<LinkDependencies> {
     this.#renewal.after(presenceMs.renewal)
   }
 
+  /**
+   * Sends the host those states of `stays` that it lacks. With `isRenewal`, the message also renews
+   * the leases of the other stays. Without any stays, it only acknowledges the host's changes.
+   */
   #send(isRenewal: boolean, stays: readonly Stay[]): void {
     if (this.dependencies.neighbourhood.needsDialling(this.host)) return
     const said = stays.filter(stay => !this.#hostHas(stay))

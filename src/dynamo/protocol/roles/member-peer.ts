@@ -214,6 +214,7 @@ export class MemberPeer extends CommonPeer {
     this.membership.start()
     this.transfer.start()
     this.revocations.start()
+    // The argument says that this is a restart: the peer is up already, and knows other members.
     this.#feedServer.start(this.status === 'up' && this.view.size > 1)
     this.cutoffs.start()
     new AntiEntropy(this).start()
@@ -243,10 +244,12 @@ export class MemberPeer extends CommonPeer {
   }
 
   protected serve(from: PeerId, message: OwnerMessage): void {
+    // A peer is *closed* while it rejoins after a long absence, because it doubts its copies.
     const isServing = !this.isClosed() && this.status !== 'left'
     // These messages are handled even by a peer that does not serve its copies.
     switch (message.type) {
       case 'transfer-done':
+        // The peer `from` has finished giving its copies, which several machines may wait for.
         this.catchUp.given(from, message)
         this.firstSync.received(from, message.source)
         this.lineage.given(message)
@@ -398,6 +401,7 @@ export class MemberPeer extends CommonPeer {
 
   /** Called when the transfers that a join or a leave has waited for are complete. */
   completed(): void {
+    // If this peer is leaving, all reachable members now know that, so it is *dismissed*.
     this.departure.isDismissed ||= this.departure.isUnderWay
     this.departure.check()
     if (this.status !== 'joining' || this.isClosed()) return
@@ -421,7 +425,8 @@ export class MemberPeer extends CommonPeer {
   copyLost(key: Uint8Array): void {
     this.logs.invalidateTally(key)
     this.gaps.lost(partitionOfKey(this.ring(), key))
-    // If this peer stops before the copy is back, the next start asks for it.
+    // The ring stops counting as settled, also on the disk. So if this peer stops before the copy
+    // is back, the next start asks for it.
     this.transfer.unsettle()
   }
 
@@ -445,6 +450,7 @@ export class MemberPeer extends CommonPeer {
   /**
    * Begins the recovery of a peer that was away for longer than tombstones are kept, and so may
    * hold deleted values. `reportedMs` is the cluster time that another member has reported.
+   * `isResumed` is true if the last run stopped in the middle of such a recovery.
    */
   rejoinAfterAbsence(reportedMs: number, isResumed: boolean): Rejoin {
     return new Rejoin(this, reportedMs, isResumed)

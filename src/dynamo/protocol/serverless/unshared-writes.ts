@@ -5,8 +5,9 @@
  *
  * For each kind, one dirty bit says that such a holder may lack some write. The bits are stored in
  * the batch of each write, so they are right after a crash too. A write is *shared* once another
- * member acknowledges it, or a mailbox has it. A write that nobody has acknowledged, such as one
- * made offline, counts as shared once a Merkle exchange with a member has ended.
+ * member acknowledges it, or a mailbox has it. A write that was made offline never gets an
+ * acknowledgement. It reaches the others by a Merkle exchange, so it counts as shared once a later
+ * exchange with a member has succeeded.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { none } from '../../core/containers/short-list.ts'
@@ -57,7 +58,7 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   /** If all writes that no server has are of one key, this is that key. */
   #onlyUnsentKey: string | undefined
 
-  /** `row` is from {@link unsharedKey}. */
+  /** `row` has the dirty bits that the last run has stored at {@link unsharedKey}, if any. */
   constructor(dependencies: UnsharedDependencies, row: Uint8Array | undefined) {
     super(dependencies)
     const dirty = dirtyBitsOf(row)
@@ -110,8 +111,8 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   }
 
   acknowledged(id: number, by: PeerId): void {
-    // A server's acknowledgement clears both backlogs, so a put that is not in this one is in
-    // neither.
+    // A put enters both backlogs, and never leaves that of servers before that of members. So if
+    // the former lacks it, there is nothing to do.
     if (!this.#serverBacklog.open.has(id)) return
     this.#storeIfClean(this.#backlogsOf(by).filter(backlog => backlog.open.delete(id)))
   }

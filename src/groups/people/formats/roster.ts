@@ -122,7 +122,10 @@ export interface InvitationEntry {
   /** The relay that has the invitation's *register*, the document in which the guest claims it. */
   readonly relay: string
   readonly hiddenName: string
-  /** The two secrets with which an owner writes that register, encrypted for the owners. */
+  /**
+   * The secret that opens that register, and the token that authenticates what is written into it.
+   * Both are encrypted for the owners.
+   */
   readonly hiddenSecrets: string
   /** Is missing while the invitation is open. */
   readonly ending?: Ending | undefined
@@ -189,11 +192,11 @@ export const isRoster = (value: unknown): value is Roster =>
  * Returns the id by which rosters name a link. It does not give the link's secret away, and a link
  * and its read-only form have the same id.
  *
- * A link has a field `replaces` of its own, by which it proves that it succeeds earlier links. That
- * field uses another hash than this id, on purpose. Cy can still read the roster after her removal,
- * and so learns the id of the new link. If that id served as the proof, she could make a link of
- * her own that claims to replace the new one. To compute the other hash, she would need the new
- * link itself.
+ * Not only a roster has a field `replaces`. A link has one too, with a hash of each earlier link,
+ * by which it proves that it succeeds them. That hash differs from this id on purpose. Say that Ada
+ * has removed Cy. Cy can still read the roster, and so learns the id of the new link. If that id
+ * served as the proof, she could make a link of her own that claims to replace the new one. To
+ * compute the other hash, she would need the new link itself.
  */
 export function linkIdOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh roster link 1'))
@@ -201,9 +204,10 @@ export function linkIdOf({ secret, cluster }: Invite): string {
 }
 
 /**
- * Returns the keys of the mailbox with the rosters of `signer`. The read key derives from the
- * group's first link, so whoever has ever had a link can read the rosters, and learns of her own
- * removal. Only the signer's devices have the signing key.
+ * Returns the keys of the mailbox that has the rosters which the key with the id `signer` signs.
+ * The read key derives from the group's first link, so whoever has ever had a link can read the
+ * rosters, and learns of her own removal. The result has a signing key only if that key is among
+ * `own`, this device's key pairs.
  */
 export function rosterKeys(invite: Invite, signer: string, own: readonly KeyPair[]): MailboxKeys {
   const key = own.find(({ id }) => id === signer)

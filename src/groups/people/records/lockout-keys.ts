@@ -10,9 +10,11 @@
  * | the lockout *waits* for an owner      | K1     | K2                |           |
  * | an owner's roster has replaced K1     | K2     |                   | K1's id   |
  *
- * While the lockout waits, she goes on using K1. The retired id is kept so that no merge with her
- * *keyring*, the document that her devices share, brings K1 back. A *stray* is a further old key
- * that the thief may know. It signs her request to the owner, and is used for nothing else.
+ * Ada sends an owner a signed *request* to replace K1 by K2. While she waits, she goes on using K1.
+ * The retired id is kept so that no merge with her *keyring*, the document that her devices share,
+ * brings K1 back. A *stray* is a further old key of hers that the thief may know, such as one that
+ * only her laptop had. Strays sign her request too, so that the owner drops them, and are used for
+ * nothing else.
  */
 import type { KnownGroup } from './host.ts'
 import {
@@ -123,8 +125,9 @@ export function isLockable(group: KnownGroup): boolean {
  */
 export function awaitedKey(group: KnownGroup): KeyPair | undefined {
   const { lockout, link } = membershipOf(group)
-  // `isAwaited` marks a guest who only seems removed. She has claimed her invitation just as the
-  // link changed, and an owner's next visit will list her.
+  // A guest who has claimed her invitation just as the link changed is missing from the newest
+  // roster, and so has `isRemoved`. But she also has `isAwaited`, because an owner's next visit
+  // will list her.
   const isOut = link.isRemoved === true && link.isAwaited !== true
   if (lockout === undefined || isOut || !isLockable(group)) return undefined
   return lockout.newKeys.toSorted((a, b) => (a.id < b.id ? -1 : 1))[0]

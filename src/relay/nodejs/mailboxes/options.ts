@@ -36,8 +36,9 @@ export interface RelayMailboxOptions {
   /** The limits that differ from their defaults. @default none */
   readonly limits?: { readonly [Name in keyof MailboxLimits]?: number | undefined } | undefined
   /**
-   * True, or options, sends the groups' notices as Web Push. Origins, limits of traffic and `admit`
-   * apply as for an append. With false, stored subscriptions stay as they are.
+   * With true, or an object of options, the relay sends the groups' notices as Web Push. Origins,
+   * limits of traffic and `admit` apply as for an append. With false, stored subscriptions stay as
+   * they are.
    * @default false
    */
   readonly push?: boolean | RelayPushOptions | undefined
@@ -52,8 +53,8 @@ export interface RelayMailboxOptions {
   /**
    * Is asked for each request, which is served only if it returns `true`. It is asked before the
    * body is read. On a mailbox's WebSocket it gets the headers of the upgrade, and is also asked
-   * with `read` before the relay sends news. An idle page lists its mailbox once an hour, so it may
-   * notice a refusal only then.
+   * with `read` before the relay tells the page that the mailbox has changed. An idle page lists
+   * its mailbox once an hour, so it may notice a refusal only then.
    * @default all are served
    */
   readonly admit?: ((request: MailboxRequest) => boolean | PromiseLike<boolean>) | undefined

@@ -38,6 +38,8 @@ export async function revoke(
       `${peerId} is a member, not a client. Nothing was revoked.`,
       { details: { peerId } }
     )
+  // The list of revocations is bounded. Revoking a further client is refused if that would push out
+  // a revocation which is still needed. Revoking a member is never refused for that.
   const changed = !revocations.has(peerId)
   if (
     changed &&
@@ -54,6 +56,7 @@ export async function revoke(
   return { peerId, changed, confirmed, warnings: options.secrets.length > 0 ? [replaceSecret] : [] }
 }
 
+/** Publishes a *cutoff*, the statement that ends the tickets which a client has got so far. */
 export async function expireTickets(
   run: MemberRun,
   name: string,

@@ -46,6 +46,7 @@ interface PeerCode {
    * (*dots*) to writes.
    */
   readonly policy?: ReplicaPolicy
+  /** Chooses the *minting id*, the name under which this run's writes appear in vector clocks. */
   readonly mintingIdOf?: typeof Minting.mintingIdOf
 }
 
@@ -161,7 +162,8 @@ function withLastPlacement(
   { logger }: CheckedPeerOptions
 ): Pick<RingPeerOptions, 'own' | 'placement'> {
   const last = state.view.get(self)
-  // Only a server that was serving when it stopped, and is serving now, has data to move.
+  // This concerns only a server that was `up` and stored data when it stopped, and that starts as
+  // `up` again.
   const isServing = own.status === 'up' && last?.status === 'up' && storesData(last)
   if (!isServing || !own.durable || !knowsOwners(state, self)) return { own }
   const { weight, zone, former } = last
@@ -251,10 +253,9 @@ function sharedWork(
 }
 
 /**
- * False for a browser with full replication, which takes a new *minting id*, its name in vector
- * clocks, for each run. A browser cannot tell that its profile was copied or restored. The copy and
- * the original would then give the same version to two different writes, and one of those writes
- * would be lost.
+ * False for a browser with full replication, which takes a new minting id for each run. A browser
+ * cannot tell that its profile was copied or restored. The copy and the original would then give
+ * the same version to two different writes, and one of those writes would be lost.
  */
 function mayReuseMintingId(options: CheckedPeerOptions): boolean {
   return options.durable || !isFullyReplicated(options)

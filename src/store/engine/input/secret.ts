@@ -22,6 +22,7 @@ const wordsMin = 6
 const KEYBOARD_RUNS =
   '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() ' +
   '1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
+/** Those runs of keys, forwards and backwards. */
 const WALKS = `${KEYBOARD_RUNS} ${KEYBOARD_RUNS.split('').reverse().join('')}`
 /**
  * Matches {@link newSecret} output and padded base64. Such a secret is random, and may look like a
@@ -44,6 +45,7 @@ export function newSecret(random: Random): string {
 
 /** True for a secret that has the form of those from {@link newSecret}. */
 export function isGeneratedSecret(secret: string): boolean {
+  // `GENERATED` also matches padded base64, which `newSecret` never makes.
   return GENERATED.test(secret) && !secret.endsWith('=')
 }
 

@@ -26,8 +26,9 @@ import type { RangeState } from '../../sync/watch/patches.ts'
  */
 export interface FirstRows {
   /**
-   * True while these rows may be shown by themselves. That ends once they were merged with the
-   * device's copy, and no new mirror begins with them after that.
+   * True while a new mirror may begin with these rows, without waiting for the device's copy. That
+   * ends once the rows have been merged with that copy, because the user may then have seen newer
+   * values.
    */
   readonly isAlone: boolean
   readonly items: readonly ReceivedItem[]
@@ -94,6 +95,8 @@ export function keySubject(key: Uint8Array): Subject {
             return change.context
           }
         }
+        // Each patch replaces the one item, so none has to begin a full listing (`isFirst`). `view`
+        // passes on the state of the key's watch as that of a range (`RangeState`).
         yield {
           isFirst: false,
           changed: [only],

@@ -79,7 +79,10 @@ interface StartContext {
    * out.
    */
   readonly advanced?: () => void
-  /** What the page of a first visit has made and downloaded before this code arrived. */
+  /**
+   * On its first visit to a group, a page does not wait for this code. It makes an identity, and
+   * downloads the group's mailbox. The peer takes both over from here.
+   */
   readonly handover?: Handover | undefined
 }
 
@@ -107,8 +110,11 @@ export async function startPeer(
 }
 
 /**
- * Starts the first run, and the lifecycle that supervises it. `sharedTickets` is given only for the
- * peer of a closed tab, which gets its tickets from the sources of the open tabs.
+ * Starts the first run, and the lifecycle that supervises it.
+ *
+ * Where each tab has a database of its own, this also starts the *peer of a closed tab*: a
+ * temporary peer that sends the writes which that tab has left. Only such a peer is given
+ * `sharedTickets`, the open tabs' sources of tickets.
  */
 async function startLifecycle(
   platform: PeerPlatform,
@@ -149,8 +155,7 @@ async function startLifecycle(
     started.run.network.goodbye()
   })
   const { otherTabs } = platform
-  // A closed tab may have left unsent writes in a database of its own. A temporary peer is started
-  // on each such database to send them.
+  // `ClosedTabs` starts a temporary peer on the database of each closed tab.
   const closedTabs =
     otherTabs &&
     new ClosedTabs(otherTabs, more =>
@@ -187,7 +192,8 @@ async function startLifecycle(
   await started.indexed
   // A newcomer waits for its first contact, while a returning device can serve its local copies at
   // once. A newcomer is a peer that has met no member yet, and has addresses to join by. A peer
-  // that still waits for its ticket does not count, since nobody would let it in before that.
+  // that has no ticket yet is not treated as a newcomer, since nobody would admit it during the
+  // wait.
   const isNewcomer =
     !started.hasMetOthers && started.run.options.join.length > 0 && tickets?.isAwaited !== true
   if (!checked.founder) await firstContact(started, isNewcomer)
@@ -277,7 +283,8 @@ interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
 
 /**
  * Replaces `MemberCode` for a client. A `helloSeal` encrypts the first message of a connection with
- * the cluster's secret. A client's cluster has tickets and no secret, so a client needs none.
+ * the cluster's secret. Clients exist only in a cluster with an authority, which admits peers by
+ * tickets and has no secret. So a client seals nothing.
  */
 const clientCode = { Role: ClientPeer, helloSeal: (): HelloSeal => noSeal }
 
@@ -389,6 +396,8 @@ async function startOn(
     clock: platform.clock,
     metrics,
     report,
+    // Marks a batch with the share of the storage's reserve that it may use when the disk is full.
+    // Without member code, a batch may use all of it.
     withReserve: batch => memberCode?.withReserve(batch, memberCode.policy) ?? withShare(batch),
     // Before the replica drops a copy, the device's cache gets the chance to keep it.
     keep: drop => upkeep?.dropped.keep(drop) ?? Promise.resolve(),
@@ -519,8 +528,10 @@ async function relabelIfKept(
 }
 
 /**
- * A peer with a `gate` must stay offline until it knows that its invite link is still the group's
- * newest, so it starts with its network cut. The lifecycle connects it once the gate is open.
+ * A group's owner removes a person by replacing the invite link. So a peer must stay offline until
+ * it knows that its link is still the newest, or it could sync with somebody who was removed. The
+ * option `gate` says when that is known. A peer that has a gate starts with its network cut, and
+ * the lifecycle connects it once the gate is open.
  */
 function cutIfGated({ options, network }: Pick<Run, 'options' | 'network'>): void {
   if (options.gate !== undefined) network.cut(true)

@@ -124,8 +124,9 @@ type SpecialCalls = { readonly [Name in CallName]?: Carry<Name> }
 
 function reads(tab: Tab): SpecialCalls {
   /**
-   * The watches, by id. The next leader gets each with its latest limit and *mark*, a barrier
-   * number that comes back in a patch once the watch has caught up.
+   * The open watches by id, with what the next leader needs to resume each: its latest limit, and
+   * its latest *mark*. A mark is a barrier. The tab sends a number by `markWatch`, and the leader
+   * returns that number in a patch once the watch shows all writes that were answered before.
    */
   const watches = new Map<
     string,
@@ -164,8 +165,9 @@ function reads(tab: Tab): SpecialCalls {
         return push
       }
       try {
-        // Each early patch waits until the one before it was taken. The leader's watch begins
-        // without waiting for the last one, which its own first patch replaces.
+        // Each early patch is pushed only after the consumer has taken the one before. Nothing
+        // waits for the consumer to take the last early patch, because the leader's first patch
+        // replaces it anyway.
         let consumed: Promise<void> | undefined
         for (const earlyPatch of (await tab.readEarly(read)) ?? []) {
           await untilAborted([signal], async () => consumed)
@@ -249,7 +251,8 @@ const ignore = async (): Promise<void> => undefined
 
 /**
  * The handlers of writes. `numbers.during` gives each call a sequence number, by which a leader
- * recognizes a call that has been executed already.
+ * recognizes a call that has been executed already. Its callback gets `asked`, the request's
+ * options with that number, and `beforeResending`, a function that marks the call as a repetition.
  *
  * The second argument of `during` is true if the call *overwrites* whatever this tab has written to
  * the key before, as a delete with `force` does. Once such a call has been executed, a leader skips
@@ -360,9 +363,9 @@ function writes(tab: Tab): SpecialCalls {
       return trackSyncState({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
     },
     clear: ({ back }, lists, request, showsPages) => {
-      // A clear has no request id of its own. The `''` below marks it as a write all the same.
-      // `open-calls.ts` does not repeat an old write, so a tab that wakes hours later does not
-      // clear the list again.
+      // A clear has no request id, but `requestId: () => ''` marks it as a write all the same. That
+      // matters because an open write is sent again only while it is recent (`open-calls.ts`). So a
+      // tab that wakes hours later does not clear the list again.
       const clearing = numbers.during(request, false, (asked, beforeResending) =>
         tab.calls.run('clear', [lists, asked, showsPages], {
           ...waitOf(request),

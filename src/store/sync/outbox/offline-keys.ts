@@ -26,9 +26,10 @@ interface OfflineKey {
   readonly partition: number
   /**
    * True if this peer's replica seems to have no copy of the key. `status().keys` adds such keys to
-   * the replica's own count. It is a guess that needs no read of the disk: the writer has seen no
-   * earlier version of the key, or this peer is not an owner that has received the
-   * key's whole partition.
+   * the replica's own count. It is a guess that needs no read of the disk. A key counts as new if
+   * the writer has seen no earlier version of it. It also counts as new if the replica is not
+   * expected to have it: this peer does not own the key, or has not yet received the key's whole
+   * partition.
    */
   readonly isNew: boolean
 }

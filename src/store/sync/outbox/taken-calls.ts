@@ -31,8 +31,9 @@ const prefix = metaKey('call/')
 /** How long a silent tab keeps its records. A tab repeats no call that is older than a minute. */
 const retentionMs = 3_600_000
 /**
- * How long a record without an outbox entry waits for a commit to share. If its tab keeps writing,
- * the record is obsolete by then, and is never stored.
+ * A record without an outbox entry, as of a direct write, has no commit of its own. It waits this
+ * long to be added to another commit, and is then stored alone. If its tab keeps writing, the next
+ * call shows that the tab has had its answer, and the record is never stored.
  */
 const flushDelayMs = 50
 
@@ -123,15 +124,16 @@ export class DeduplicationTable {
     const { tab, number, firstOpen } = call
     if (!this.#records.has(tab)) {
       this.#forgetSilentTabs()
-      // The rows that closed tabs have left are deleted when they have been read.
+      // Loading also finds the expired rows that closed tabs have left, and deletes them.
       this.load().catch(() => undefined)
     }
     const records = this.#recordsOf(tab)
     this.#forgetAnswered(records, firstOpen)
     let record =
       records.get(number) ?? new CallRecord(tab, number, Math.floor(this.#clock.wallMs()))
-    // The row that a draft has stored does not name the overwritten key, so it is written again.
-    // The record is copied, because a commit in flight would mark the old object as stored.
+    // A draft may have stored this record without the overwritten key, so the row must be written
+    // again. The draft's commit may still be in flight. When it ends, it marks its record object as
+    // `'stored'`, which would prevent that second write. So the table goes on with a copy.
     const learnsOverwrittenKey = call.overwrites && key !== undefined && !record.overwritten
     if (learnsOverwrittenKey && record.row !== 'none')
       record = Object.assign(new CallRecord(tab, number, record.atMs), record, { row: 'writing' })
