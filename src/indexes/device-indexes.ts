@@ -78,7 +78,7 @@ export class DeviceIndexes {
       }
     })
     // A full replica applies each write at once, so its change feed has all that `key:changed`
-    // would say. Only a refused write is news to it.
+    // would say. So its indexes need only be told of refused writes.
     peer.addEventListener(this.isFullReplica ? 'write:refused' : 'key:changed', ({ detail }) =>
       this.#notifyList(detail.key, (listener, id) => listener.changed(id))
     )

@@ -21,7 +21,10 @@ const mebibyte = 1024 * 1024
  * The fixed cost of compacting any range: the bytes of LevelDB's upper levels that it may rewrite.
  */
 const overheadBytes = 32 * mebibyte
-/** Size of one compacted range. Closing the storage waits for it. */
+/**
+ * Limits the size of one range, because closing the storage has to wait for the range that is being
+ * compacted.
+ */
 const rangeBytesMax = 128 * mebibyte
 /**
  * The samples of garbage (`garbage-samples.ts`) are reviewed once this many more bytes were freed.
@@ -188,8 +191,9 @@ export class GarbageCompactor {
   }
 
   /**
-   * Compacts the whole storage if earlier runs have left much garbage. Small rows take up to a
-   * third more space in a table, so only a larger excess is surely garbage.
+   * Compacts the whole storage if earlier runs have left much garbage. That garbage is estimated as
+   * the *excess* of the tables' bytes over the live rows' bytes. Small rows take up to a third more
+   * than their own size in a table, so only a larger excess is surely garbage.
    */
   async #compactInherited(inheritedBytes: number): Promise<void> {
     const { bytes, isDiskLow = false } = this.#storage.status()

@@ -2,8 +2,8 @@
  * The layout of a storage's rows in IndexedDB, and the lookup of rows by their keys. A *row* is one
  * key with its value, and a *record* is one object that IndexedDB stores.
  *
- * A request to IndexedDB costs about the same for 30 bytes as for some kB, and more than all else
- * that a put does. So small rows share records. Three object stores hold the rows:
+ * A request to IndexedDB costs about the same for 30 bytes as for some kB, and is the largest cost
+ * of a put. So small rows share records. Three object stores hold the rows:
  *
  * - `log` is the write-ahead log, keyed by ascending numbers. A commit adds one entry with all its
  *   small rows. Every reader has the whole log in memory.

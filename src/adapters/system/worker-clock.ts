@@ -1,7 +1,7 @@
 /**
- * A clock for pages: its timers run in a tiny worker, because a browser slows the timers of a
- * hidden page down to one a second, and after five minutes to one a minute, and other peers would
- * take the late heartbeats of such a tab for a crash. Timers of workers keep their pace.
+ * A clock for pages, whose timers run in a tiny worker. A browser slows the timers of a hidden page
+ * down to one a second, and after five minutes to one a minute. Other peers would take the late
+ * heartbeats of such a tab for a crash. The timers of a worker keep their pace.
  *
  * Where no worker is available (a content security policy or Trusted Types forbid it, or there are
  * none), the page's own timers do the work. Until the worker is ready they do it too, so a worker
@@ -139,7 +139,10 @@ class WorkerClock implements Clock {
     this.#setAlarm()
   }
 
-  /** Wakes one timer, so that each has a task of its own. */
+  /**
+   * Wakes only the earliest timer, if it is due. Any other due timer gets a new alarm, so that each
+   * runs in its own task of the event loop.
+   */
   #ring(): void {
     const isDue = (this.#timers.at(-1)?.dueMs ?? Infinity) <= this.monotonicMs()
     const timer = isDue ? this.#timers.pop() : undefined

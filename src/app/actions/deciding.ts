@@ -62,8 +62,9 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
     throw unknownActionError(action.name)
   }
   const callApp = (): Promise<Decision> => decideWithTimeout(attempt, definition)
-  // Many rounds without a decision may mean that `decide` crashes its process. So later calls are
-  // marked in the store while they run, and the marks that are left count the crashes.
+  // Many rounds without a decision may mean that `decide` crashes its process. So each later call
+  // stores a *marker* for as long as it runs. A crash leaves its marker behind, so the markers that
+  // remain count the crashes.
   if (rounds <= roundsWithoutMarkers) return callApp()
   const markers = new CrashMarkers(dependencies, attempt.name, attempt.expiresAt)
   if (!(await markers.areTooMany())) {

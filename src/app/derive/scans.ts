@@ -107,7 +107,8 @@ export class Scans<List> {
       const beganMs = lifetime.environment.monotonicMs()
       await this.#scanNextPage(list, this.#states.get(list) as ScanState)
       const tookMs = lifetime.environment.monotonicMs() - beganMs
-      // Even a rebuild yields to the event loop, which a storage in memory never does.
+      // Even a rebuild sleeps, for 0 ms, to give the event loop a turn. Reading from a storage in
+      // memory would never give it one.
       await lifetime.sleep(kind === 'scrub' ? Math.min(tookMs * restFactor, restMsMax) : 0)
     }
   }

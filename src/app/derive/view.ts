@@ -133,7 +133,8 @@ export function originOf(view: View, rowId: string): Origin | undefined {
  * with the same digest.
  */
 export function layoutOf(view: View): string {
-  // Scopes are given as an array of names, or as a collection, for which its list's name stands.
+  // Scopes are given as an array of names, or as a collection with an entry for each scope. For a
+  // collection, the digest takes only the name of its list.
   const scopes = [view.fromGroups, view.intoGroups].map((given): unknown =>
     given !== undefined && 'changes' in given ? Reflect.get(given, 'list') : given?.toSorted()
   )

@@ -80,6 +80,9 @@ export async function callApp(
     known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
   const report = (error: unknown): void =>
     dependencies.failed({ stage: 'apply', action: subjectOf(call), error })
+  // `isRepeated` says that an earlier attempt may have run some of the steps. That is assumed
+  // unless this attempt is known to be the first. `recordExpiry` counts the lifetime of the steps'
+  // records from now or from the given time, whichever is later, so 0 means from now.
   const { tasks, once, update, step, startJob } = new Steps(dependencies, {
     ...retryState,
     action: stuckNameOf(id),

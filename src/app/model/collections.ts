@@ -18,8 +18,8 @@ import type { Asking, ModelCollections } from './types.ts'
 type Keys = Parameters<NonNullable<CheckedCollection['encrypted']>>[1]
 
 /**
- * The size of the cache of opened scopes. That is more than one user has teams. A back end may use
- * any number of scopes, and simply opens one again that has left the cache.
+ * The size of the cache of opened scopes. It is meant to hold all teams of any one user. A back end
+ * may use any number of scopes, and simply opens one again that has left the cache.
  */
 const scopesMax = 1024
 

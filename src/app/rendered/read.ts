@@ -50,8 +50,8 @@ const waitMs = 1000
  * an encrypted collection, and with `ERR_READ_QUORUM` if the owners do not answer.
  *
  * It takes `from`, `to`, `reverse` and `limit`, and reads 100 entries by default, and at most 1,000
- * or a megabyte. Give the hook the same range, or it ignores the rows. The hook's own `limit` may
- * be larger, or missing.
+ * or a megabyte. Give the same range to the hook that gets `initial`, or it ignores the rows. The
+ * hook's own `limit` may be larger, or missing.
  *
  * @example const initial = await renderedEntries(items, { user: 'ada', grants: [{ prefix: 'items', read: true }] }, { limit: 50 })
  */

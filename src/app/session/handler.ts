@@ -39,7 +39,7 @@ export interface SessionHandlerOptions<Extra = void> extends Pick<
   /** How long a ticket lasts, and so how long it can outlast its login. @default an hour */
   readonly lifetimeMs?: number | undefined
   /**
-   * How many devices of one user may get tickets within three of those lifetimes, up to 1,000. Set
+   * How many devices of one user may get tickets within three times `lifetimeMs`, up to 1,000. Set
    * it if many tills or screens share an account.
    * @default 1,000, of which this app server admits 100 at a time
    */
@@ -78,7 +78,8 @@ export interface Signer {
 const METHODS = 'GET, POST'
 const hourMs = 3_600_000
 /**
- * If the user's grants change during the signing, a request signs again, up to this many tickets.
+ * If the user's grants change while her ticket is being signed, it is signed anew. One request
+ * makes at most this many attempts.
  */
 const attemptsMax = 3
 

@@ -1,8 +1,8 @@
 /**
  * The sync of one Yjs document, behind `syncDoc`. A document is stored in two places. Its *log* is
- * a list of its updates. Its *key* has the *manifest*, which says that the document exists, and
- * which records of the log belong to it. This class wires the components together, and publishes
- * their status. `README.md` has the design.
+ * a list of *records*, which hold its updates. Its *key* has the *manifest*, which says that the
+ * document exists, and which records of the log belong to it. This class wires the components
+ * together, and publishes their status. `README.md` has the design.
  *
  * Inbound, `Reader` watches both, and applies the stored updates to the `Doc`. Outbound, `Edits`
  * decides what to store for an edit, `Saver` writes that to the log, and `Manifest` writes the key.
@@ -118,7 +118,8 @@ export class DocSync implements SyncedDoc {
     })
     this.#reader = reader
 
-    // On the outbound side, callbacks lead back to the components that are made later.
+    // The outbound components call each other. So some of these callbacks use a component that is
+    // only made further down, such as `#refusals`.
     const saver = new Saver(dependencies, {
       isOffline: () => progress.state === 'waiting for the network',
       contextOf: (item, requestId) => reader.contextOf(item, requestId),
@@ -139,6 +140,7 @@ export class DocSync implements SyncedDoc {
       hasApplied: name => reader.hasApplied(name),
       saveWhole: () => this.#edits.saveWhole(),
       keyIsRefused: () => manifest.refused(),
+      // `true` tells the compactor that the log is full.
       logIsFull: () => this.#compactor.wrote(true)
     })
     this.#part = new DocPart(dependencies, saver, () => this.#end())
@@ -200,8 +202,8 @@ export class DocSync implements SyncedDoc {
   readonly #onPeerStopped = (reason: StoreError | undefined): void => {
     if (reason === undefined) return
     // A peer that the app has ended by `stop()` or `leave()` has not failed, so only the status
-    // shows it. Any other end is reported as an error, also one that has wiped its data
-    // (`isForgotten`).
+    // shows it. Any other end is reported as an error. So is an end at which the peer's data was
+    // wiped, which has the same code `ERR_CLOSED`, but with `isForgotten`.
     const isFailure = reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true
     if (isFailure) this.#dependencies.failures.report(reason)
     this.#stopped.abort()

@@ -3,7 +3,7 @@
  * disk and not for the network. From there on the outbox has it.
  *
  * The log is a list, and an *item* is one key in it. An edit is merged into the latest item, until
- * that item is full. So typing costs one key for a few words. Offline an item takes much more,
+ * that item is full. So typing costs one key for a few words. Offline an item may grow much larger,
  * because the outbox coalesces the unsent writes of one key into one.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
@@ -22,8 +22,9 @@ import { joined, merged } from './updates.ts'
  */
 const itemBytesMax = { online: 512, offline: 4096 } as const
 /**
- * An item can be written again only with the context that its last put returns. An edit waits this
- * long for that, and then gets a new item.
+ * An item can be written again only after its last put has ended, because the next put needs a
+ * context that covers that write. An edit waits this long for the put to end, and then gets a new
+ * item.
  */
 const contextWaitMs = 25
 const backoff = { firstMs: retryMs, longestMs: 16_000 }

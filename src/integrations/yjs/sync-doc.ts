@@ -50,11 +50,15 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
  * To delete all documents of a list, call it for each, and repeat that until `peer.range(list)` is
  * empty.
  *
- * An edit that the delete has not seen brings the document back, and needs the deleted text that it
- * builds on. So a device that edits offline saves a copy of the whole document, if that has at most
- * 128 KiB. Say that Ada edits a larger document offline, or closes a document within a moment of
- * the delete. Then its key comes back without that copy. Her `Doc` restores the text if it is still
- * open. Otherwise she gets `ERR_DELETED` when she next opens the document.
+ * An edit that the delete has not seen brings the document back. Say that Ada edits it offline
+ * while Ben deletes it. Her edit builds on text that he has deleted, so her device must supply that
+ * text again:
+ *
+ * - If the document has at most 128 KiB, her device has saved all of it with the offline edit, and
+ *   the text comes back.
+ * - If it is larger, or she closes it within a moment of the delete, only the key comes back. Her
+ *   `Doc` restores the text if it is still open. Otherwise she gets `ERR_DELETED` when she next
+ *   opens the document.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])
  */
@@ -63,6 +67,7 @@ export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOption
   const log = logOf(bytes)
   const reading = { timeoutMs: options?.timeoutMs, signal: options?.signal }
   const { values, context } = await fromOwners(peer.get(bytes, reading), 'none')
+  // This read only checks that the log's owners answer, before anything is deleted.
   await fromOwners(peer.range(log, { ...reading, limit: 1 }), 'none')
   await fromOwners(peer.deleteList(log, options), 'indeterminate')
   if (values.length > 0) await peer.delete(bytes, context, options)
@@ -72,6 +77,9 @@ export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOption
  * Rejects a result that is not from the owners, but from this device's own copy. That copy may lack
  * some of the log's items, which the delete would then miss. They would stay on the servers for
  * ever, since nothing leads to a log whose key is deleted.
+ *
+ * `outcome` goes into the error. It is `'none'` if nothing has been deleted yet, and
+ * `'indeterminate'` if something may have been.
  */
 async function fromOwners<Result extends { readonly from: Source }>(
   call: Promise<Result>,

@@ -26,7 +26,10 @@ import { filtered, isListed, type AlbumRecord } from './record.ts'
  * no bytes until its latest loan is this old.
  */
 const loanMs = dayMs
-/** One statement borrows from at most this many homes, because a Worker may make 50 subrequests. */
+/**
+ * One statement borrows from at most this many homes, to limit the calls to other albums. On
+ * Cloudflare each such call is a subrequest, and one request may make only 50 of those.
+ */
 const homesOfStatementMax = 16
 
 type Change = (record: AlbumRecord) => AlbumRecord

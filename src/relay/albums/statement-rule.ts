@@ -49,8 +49,8 @@ export function afterStatement(
 }
 
 /**
- * Adds the needed files that another album has lent, and those that this album has deleted but
- * still stores for a borrower.
+ * Lists the needed files that this album does not list yet, where their bytes still exist. Either
+ * another album has lent the file, or this album has deleted it but still stores it for a borrower.
  *
  * An album may list twice its quota, where the second half is meant for marked files. The files
  * that this function adds may use that half too. Otherwise the new album of a group that is above

@@ -18,6 +18,9 @@
  * | `unwritten`  | the bucket was too full for its claim     | only reads                  |
  * | `lost`       | the bucket was emptied, or has space now  | claims and lists it anew    |
  * | `superseded` | another process has a newer claim         | refuses every call for good |
+ *
+ * An `unwritten` claim becomes `lost` once the bucket has space. Such a claim is never written
+ * later: the process gives it up, and takes a new one.
  */
 import { equalBytes, wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'

@@ -12,7 +12,7 @@ import type { MailboxService } from './mailboxes/service.ts'
 
 /**
  * Returns the listener for the relay's own port. A proxy may leave its own prefix in the path, so
- * only the end of a path is compared.
+ * only the end of a path is compared. The exception is `/metrics`, which must match exactly.
  */
 export function portListener(
   metrics: (() => string) | undefined,

@@ -8,7 +8,7 @@ import type { Subscription } from '../../relay-formats/push.ts'
 import type { VapidTokens } from './vapid-tokens.ts'
 
 export interface PushMessage {
-  /** The id of the mailbox. */
+  /** The id of the group's mailbox, which identifies the group at the relay. */
   readonly id: string
   readonly subscription: Subscription
   /** A URL at which the push service can reach the relay's operator. */

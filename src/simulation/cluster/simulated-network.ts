@@ -199,8 +199,9 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Acts as a relay that is no member: these peers dial each other whenever they run, whatever their
-   * views say. An empty list stops the relay, which leaves the open connections alone.
+   * Simulates a relay, at which peers meet without being in each other's views. The given `peers`
+   * dial each other whenever they run. An empty list stops the relay, which leaves the open
+   * connections alone.
    */
   introduce(peers: readonly PeerId[]): void {
     this.#introduced = new Set(peers)
@@ -258,8 +259,9 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Cuts a peer off from all others, those that come later included, until {@link reconnect} was
-   * called as often. With `isSilent` its connections stay open, and carry nothing.
+   * Cuts a peer off from all others, also from those that start later. Calls add up, so each needs
+   * its own call of {@link reconnect}. With `isSilent` its connections stay open, and carry
+   * nothing.
    */
   isolate(peer: PeerId, isSilent = false): void {
     this.#faults.isolate(peer)

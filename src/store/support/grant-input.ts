@@ -65,7 +65,9 @@ export function grantOf(given: unknown): Grant {
   const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
   if (itemsMax !== undefined && !grant.write)
     reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
-  // A user that is undefined by mistake must not grant the entries of all users.
+  // `author: undefined`, as from a user name that is missing by mistake, must not grant the entries
+  // of all users. So it is the presence of the property that counts, and `authorSuffixIn` refuses
+  // an undefined value.
   const hasAuthor = Object.hasOwn(Object(given) as object, 'author')
   const ending = hasAuthor ? authorSuffixIn(reader, grant, exact) : undefined
   const label = reader.text('label', '', keyBytesMax)

@@ -33,7 +33,7 @@ export class Model {
     this.#declarations = declarations
   }
 
-  /** True for a result of `defineModel`. */
+  /** True if the app's module exports a model that was made by `defineModel`. */
   get isDefined(): boolean {
     return this.#definition !== undefined
   }
@@ -51,7 +51,10 @@ export class Model {
     return this.#definition?.collections.get(partsOfList(list)[0])?.schema ?? schema
   }
 
-  /** The lists that it declares, such as `tasks` and `records:*`. */
+  /**
+   * The lists that the model declares, such as `tasks`, or `records:*` for a collection that has
+   * only scopes.
+   */
   get patterns(): readonly string[] {
     const patterns = this.#declarations.map(({ name, hasOnlyScopes }) =>
       hasOnlyScopes ? `${name}:*` : name

@@ -1,7 +1,7 @@
 /**
  * Supervises one server (*edge*) of the demo as a child process, and restarts it when it dies. The
- * child stops by itself when the demo dies, because it notices that the channel to its parent is
- * closed.
+ * comments also call that server a peer. The child stops by itself when the demo dies, because it
+ * notices that the channel to its parent is closed.
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -243,7 +243,8 @@ async function firstMessage(
     const first = await new Promise<ParentMessage>((resolve, reject) => {
       child.once('message', resolve)
       child.once('error', reject)
-      // The event `exit` may come before the last message, which says why the process has ended.
+      // This waits for `close` and not for `exit`. The event `exit` may come before the child's
+      // last message, which says why it has ended.
       child.once('close', (code, signal) => reject(endedEarly(name, code, signal)))
     })
     if (first.type === 'ready') return first

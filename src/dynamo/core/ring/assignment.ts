@@ -5,8 +5,9 @@
  *
  * A peer's *capacity* is the most partitions that it may own, and its *zone* is its failure domain.
  * The owners are placed in *rounds*. Each round says how many owners a partition should have
- * afterwards, how many of them may share a zone (`perZone`), and which peers take part. Owners from
- * earlier rounds stay. A zone is `complete` if it should have an owner of every partition.
+ * afterwards, how many of them may share a zone (`perZone`), which peers take part, and in how many
+ * zones those peers lie (`zones`). Owners from earlier rounds stay. A zone is `complete` if it
+ * should have an owner of every partition.
  */
 import { completeByPaths } from './augmenting-path.ts'
 import { capacities, capacityBounds, type CapacityBounds } from './capacity.ts'
@@ -83,8 +84,8 @@ function placeable(
 
 /**
  * Brings every partition to `owners` owners. The first round allows one owner in each zone, the
- * next two, and so on. If places are still open after all rounds, the last loop fills them without
- * regard to capacities.
+ * next two, and so on. If places are still open after all rounds, they are filled in the order of
+ * each partition's walk, without regard to capacities.
  */
 function fill(
   placement: Placement,

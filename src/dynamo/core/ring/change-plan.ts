@@ -67,8 +67,9 @@ export interface RingChange {
 
 /**
  * The change from one ring to another. Peers in `lost` are gone for good; other departing peers
- * hand off their data first. While an earlier change is unfinished, the owners in `serving` still
- * have their copies.
+ * hand off their data first. `serving` differs from `before` while an earlier change is unfinished.
+ * Its owners then still have their copies, so a partition counts among the `orphans` only if its
+ * owners in both those rings are lost.
  */
 export function ringChange(
   before: Ring,

@@ -26,7 +26,10 @@ class Account {
   readonly writtenBytes = new LeakyBucket()
   /** Limits the frames that are no requests, such as hellos and pings. */
   readonly upkeep = new LeakyBucket()
-  /** Counters that decay within a minute, so each is about the amount of one minute. */
+  /**
+   * Counters that decay exponentially, with a time constant of one minute. At a steady rate, each
+   * shows about the amount of one minute.
+   */
   readonly recent = { requests: 0, bytes: 0, refused: 0 }
   #decayedAtMs = 0
 
@@ -46,8 +49,8 @@ export interface QuotasDependencies {
 }
 
 /**
- * Its methods take the time as an argument, because a gateway calls them between the steps of the
- * protocol.
+ * The protocol knows the time only during one of its steps, and a gateway also calls this class
+ * between steps. So the methods take the time as an argument.
  */
 export class Quotas {
   readonly #dependencies: QuotasDependencies

@@ -84,8 +84,9 @@ export class ListLog {
    */
   rowsUntilTruncation = 0
   /**
-   * Set while this owner is known to lag behind another owner, whose id is in `behind`. That owner
-   * once had the state that this one has (`sum`), and has had more changes since.
+   * Set while this peer is known to lag behind another owner of the list. `behind` is the id of
+   * that other owner, and `sum` is the hash of the list here. The other owner has found `sum` among
+   * the past states in its log, with more changes after it.
    */
   lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
   /** Measures the pace of the list's writes, for `countAwaited`. */
@@ -218,8 +219,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
    * of the item. If she were resumed here, she would never hear of the delete.
    *
    * So `feed-server.ts` resumes a reader only from a state that is dated at most half a grace
-   * period after her cursor. Reaping takes a whole grace period, so the break has ended later than
-   * that. With every state dated at the end of the break or later, none matches, and Ada gets a
+   * period after her cursor. A tombstone is kept for a whole grace period before it is reaped, so
+   * the break in this story has ended at least a whole grace period after Ada's cursor. No state is
+   * dated before the end of the break. So every state is too late for her cursor, and she gets a
    * reset.
    */
   sinceMs(log: ListLog): number {

@@ -31,9 +31,9 @@ import type { MoveTally } from './move-tally.ts'
 /** The number of rows in the first read, before anything tells how large they are. */
 const firstRows = 16
 /**
- * The window shrinks if a slice to a joining peer takes this much longer than a usual reply. Other
- * targets have the lower limit `foregroundTargetMs`. This one can be higher, because a joining peer
- * is not in the serving ring yet, so few requests wait behind the slices.
+ * The window shrinks if a slice takes too much longer than a usual reply. This is the extra time
+ * allowed for a joining peer, and other targets get only `foregroundTargetMs`. A joining peer gets
+ * more because it is not in the serving ring yet, so few requests wait behind its slices.
  */
 const joiningTargetMs = 250
 
@@ -109,10 +109,12 @@ export class Delivery extends Machine<DeliveryDependencies> {
   }
 
   /**
-   * The most slices in flight. Between two idle servers that is the sliding window, and otherwise
-   * it is usually one. The exception is a full replica, whose user is waiting for its copies: small
-   * slices to it are pipelined. No further slice begins once those in flight have half the bytes of
-   * a full slice, so a request waits behind them not much longer than behind a single full slice.
+   * The most slices in flight. At full speed (`#mayUseFullSpeed`) that is the sliding window.
+   * Otherwise it is one, unless the target is a full replica.
+   *
+   * The user of a full replica is waiting for its copies, so small slices to it are pipelined. No
+   * further slice begins once those in flight have half the bytes of a full slice. So a request
+   * waits behind them not much longer than behind a single full slice.
    */
   get #slicesMax(): number {
     if (this.#mayUseFullSpeed) return this.#window

@@ -3,11 +3,12 @@
  * runs this, and clients do not. An eviction is a signed member record that declares another member
  * gone for good.
  *
- * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
- * member is evicted only if no connected peer sees it either, because this peer's own link may be
- * at fault. For the same reason, a peer without connections evicts no member. Connections to
- * clients do not count, because clients cannot be asked whom they see. The exception is a cluster's
- * only server: it may never meet another member, so it does evict while only clients are connected.
+ * Two kinds of member are evicted for an absence: tabs and other non-durable members, which vanish
+ * without notice, and members that have vanished while they were leaving. Such a member is evicted
+ * only if no connected peer sees it either, because this peer's own link may be at fault. For the
+ * same reason, a peer without connections evicts no member. Connections to clients do not count,
+ * because clients cannot be asked whom they see. The exception is a cluster's only server: it may
+ * never meet another member, so it does evict while only clients are connected.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { messageEntriesMax, goneMembersMax } from '../../core/limits.ts'
@@ -109,7 +110,8 @@ export class Evictions extends Machine<EvictionsDependencies> {
   }
 
   /**
-   * Call when another member is connected to these peers. Their absence is counted again from now.
+   * Call when another member reports that it is connected to these peers. Their absence is counted
+   * again from now.
    */
   seen(peers: readonly PeerId[]): void {
     if (peers.length === 0) return

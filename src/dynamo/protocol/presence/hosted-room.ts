@@ -42,7 +42,10 @@ export interface HostedDependencies extends LinkDependencies {
 
 /** What the rooms of one host share. */
 export interface HostResources {
-  /** Each guest and each reader counts against this limit. */
+  /**
+   * Counts the guests and readers of all the host's rooms together, by the peer that they belong
+   * to.
+   */
   readonly capacity: FairShare<PeerId>
   readonly nextVersion: () => number
 }
@@ -133,7 +136,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
    */
   answered(): void {}
 
-  /** The better candidates for hosting this room, and the hosts that subscribe to this one. */
+  /** Returns the candidates that rank above this host, and the hosts that subscribe to this one. */
   #otherHosts(): readonly PeerId[] {
     const { routing, gate } = this.dependencies
     const readers = [...this.#readers.all.values()]

@@ -78,7 +78,8 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
         version: 0
       })
     }
-    // If the values cannot be read, the fetch begins once more.
+    // Large values are read after the record, and are gone if the key was overwritten in between.
+    // So if they cannot be read, the fetch begins once more (`isRetry`), with the latest record.
     const onValuesFailed = (): void => (isRetry ? fail('failed') : this.fetch(from, fetch, true))
     const done = (row: LocalRow | undefined): void => {
       if (row === undefined) reply(undefined)
@@ -179,8 +180,10 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   }
 
   /**
-   * Remembers the request for longer than usual, so that the late attempt is not taken for a new
-   * write. The first time, it warns the other owners too, whom the caller may not reach.
+   * An owner remembers the request ids of recently superseded writes, in order to recognise a late
+   * attempt. This pins the stray's request id there, so that it is kept for longer, and the stray
+   * is not taken for a new write. At the first warning of a stray, this peer warns the other owners
+   * too, whom the caller may not reach.
    */
   expectStray(stray: MessageOf<'stray-put'>): void {
     if (this.dependencies.operations.superseded.pin(stray.key, stray.request))
@@ -199,7 +202,8 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : rights.itemsMax(from, put.key)
-    // A caller that has another owner to ask says how long it would wait for the disk here.
+    // `patienceMs` is how long the caller would wait for this peer's disk before it would rather
+    // ask another owner. It is 0 if the put must be taken however slow the disk is.
     const isTooSlow = put.patienceMs > 0 && replica.diskWaitMs > put.patienceMs
     // A *hedge* is a put that its caller has also sent to another coordinator. If the app validates
     // or records the write, or its list has an item limit, both coordinators would count the one

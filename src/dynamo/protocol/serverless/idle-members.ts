@@ -4,9 +4,10 @@
  * `membership/evictions.ts` times an absence in memory, but a page is usually closed long before
  * `evictAfterMs` has passed. So this file does a mark and sweep across visits. A member's record
  * names its *run*, which changes at each of its starts. The *mark* stores the run of each absent
- * browser. At a visit at least one grace period of tombstones later, the *sweep* evicts those whose
- * run is still the same. Had such a browser started meanwhile and met any member that this peer has
- * met since, its record here would show a newer run.
+ * browser. The *sweep* runs at a later visit, once both `evictAfterMs` and the grace period of
+ * tombstones have passed since the mark. It evicts the marked browsers whose run is still the same.
+ * Had such a browser started meanwhile and met any member that this peer has met since, its record
+ * here would show a newer run.
  *
  * An evicted full replica keeps its data, and is a member again when it returns.
  */
@@ -27,7 +28,8 @@ export const idleMembersKey: Uint8Array = metaKey('idle-members')
 const idleMember = codecOf('an idle member', { peerId: peer(1), run: text(2, 64) })
 /**
  * The stored mark: the run of each browser that was absent, and when the mark was made. `countedMs`
- * is the cluster time that this peer has counted itself, without its jumps to the time of others.
+ * is the part of the cluster time that this peer has counted itself. A peer's cluster time can also
+ * jump ahead to that of another member, and such jumps are left out.
  */
 const idleMembersRow = rowCodec('the idle members', {
   countedMs: uint(1),

@@ -204,10 +204,13 @@ export class DeviceGroups implements InnerGroups {
   }
 
   /**
-   * The React hook `useGroupPeer` opens the group again when this name changes. Usually the name is
-   * that of the link, because a peer stops at a new link. With the option `followLinks`, a peer
-   * outlives a new link, so the name is that of its storage. Only two kinds of people get a new
-   * storage: a viewer, at each new link, and a removed person who is invited again.
+   * Returns a name that changes whenever the group needs a new peer. The React hook `useGroupPeer`
+   * then opens the group again.
+   *
+   * Usually a peer stops when the link is replaced, so the name is the `cluster` of the current
+   * link. With the option `followLinks`, a peer goes on under the new link, and so the name is that
+   * of its storage. A group gets a new storage in only two cases: for a viewer at each new link,
+   * and for a removed person who is invited again.
    */
   peerNameOf(group: Group): string {
     return (this.#followsLinks && this.#storageClusters.get(group)) || group.invite.cluster
@@ -332,7 +335,8 @@ export class DeviceGroups implements InnerGroups {
           atNewLink === undefined ? arriving.movingFrom : afterMeeting(arriving, atNewLink)
       })
     })
-    // A peer that starts adapts the group's storage to the new link, so one is started and stopped.
+    // The group's storage is adapted to the new link during the start of a peer. So a peer is
+    // started here just for that, and is stopped at once.
     await this.#peers.during(record, peer => peer.stop())
     // That start has merged the other storages, but `record` is from before it and still lists
     // them. They are left out here, or the result would report unsent edits (`#describe`).

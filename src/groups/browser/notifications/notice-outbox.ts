@@ -60,8 +60,9 @@ export class NoticeOutbox {
     const isSettledAtLink =
       record?.invite.cluster === cluster && storagesToMerge(record).length === 0
     if (relays.length === 0 || !isSettledAtLink) return behindEditsProblem
-    // A peer's state may lag behind another tab's edit. The database is read after the notice, so
-    // it shows each edit that came before the notice.
+    // The group's database tells whether the mailbox has all edits. The running peer is not asked,
+    // because it may not know yet of an edit in another tab. The notice was read first, above, so
+    // this read sees each edit that came before the notice.
     if (!(await storedProgress(this.#records, record)).isInMailbox) return behindEditsProblem
     const keys = noticeKeys(record.invite.secret, cluster)
     // The link has become read-only, and a viewer cannot notify.

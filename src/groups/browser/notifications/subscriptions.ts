@@ -112,8 +112,9 @@ export class Subscriptions {
       await update(entry => withdrawn(entry, wallMs))
       return false
     }
-    // A replaced link's subscription is withdrawn first, in case the browser gives no new
-    // subscription.
+    // `reader.cluster` names the link that the entry is subscribed under. If that link has been
+    // replaced, its subscription is withdrawn now. That cannot wait for the new link's
+    // registration, which is skipped below if the browser gives no subscription.
     await update(entry => (entry.reader?.cluster === cluster ? entry : withdrawn(entry, wallMs)))
     const { scope, subscription, problem } = await browserSubscription()
     if (problem !== undefined) {

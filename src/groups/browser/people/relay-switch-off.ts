@@ -1,13 +1,13 @@
 /**
  * Tells whether a group's people still depend on a relay that its operator wants to switch off. It
- * is the people's part of `checkSwitchOff`.
+ * does those checks of `checkSwitchOff` that concern the option `people`.
  *
  * Ada has moved her group from an old relay to a new one. Three things may still exist only at the
  * old relay, and each is reported as a `MissingPart`:
  *
  * - Her *keyring*, the encrypted list of her groups that her devices share.
- * - The way for Ben, who has not opened the app since. His device learns of the move at the old
- *   relay.
+ * - The news of the move, for Ben, who has not opened the app since. His device still looks for the
+ *   group at the old relay, and learns of the move there.
  * - An open invitation, which is stored at the one relay that its link names.
  */
 import type { Peer } from '../../../store/api/peer.ts'

@@ -30,7 +30,7 @@ export interface FolderSettings {
   /** The authorities of keys that are being replaced. */
   readonly earlierAuthorities: readonly string[]
   readonly join: readonly string[]
-  /** The URLs by which the equal machines of this app are joined. Its own may be among them. */
+  /** The URLs of the machines that all run this app. This machine's own URL may be among them. */
   readonly machines: readonly string[]
   readonly startAnew: boolean
 }
@@ -67,13 +67,14 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const clusterKey = await keyOf(settings, found)
   const { authority } = clusterKey
   // The check above misses one case. If the key was on the lost volume too, the folder is simply
-  // empty, and the app starts with a new key, as at a first start. So by default a folder may be
-  // the empty stand-in for a lost volume. Three things rule that out: the operator has asked to
-  // start anew, has replaced the key, or has named other servers, which know the key.
+  // empty, and the app starts with a new key, as at a first start. The server cannot tell those two
+  // cases apart, unless the operator has shown that she means to use this folder. She shows that by
+  // asking to start anew, by replacing the key, or by naming other servers, which know the key.
   const isKeyReplaced = label !== undefined && label.authority !== authority
   const isDeliberateStart = startAnew || isKeyReplaced || joins
-  // Until one of them has happened, `takesAllDevices` is false. The server then refuses devices
-  // that know another key, which would otherwise take its empty store for the truth.
+  // Until she has done one of those, at this start or an earlier one, `takesAllDevices` is false.
+  // The server then refuses devices that knew the app under another key. Their data may be on a
+  // lost volume, and they would take the empty store here for the truth.
   const takesAllDevices = isDeliberateStart || label?.takesAllDevices === true
   // A first start makes the key, and the label records when. An earlier start may have crashed
   // after it wrote the key, and before it stored anything. It has then left a key beside an empty

@@ -88,7 +88,11 @@ export class MailboxService {
     this.#files = settings.files && new FileService({ ...dependencies, limits: settings.files })
   }
 
-  /** Opens the bucket. Only `start` claims it, which supersedes any other relay on that bucket. */
+  /**
+   * Opens the bucket, but does not claim it yet. That is left to `start`, because a *claim* makes
+   * this process the bucket's only writer, and any other relay on that bucket then refuses its
+   * calls.
+   */
   static async create(
     settings: MailboxSettings,
     gate: NodejsGate,

@@ -182,7 +182,10 @@ function sizeOf(
   }
 }
 
-/** Warnings that the new ring adds, and partitions that no peer could hand off. */
+/**
+ * Returns the warnings that only the new ring has. If some partitions would lose all their owners
+ * (`orphans`), a warning about those comes first.
+ */
 function warningsOf({ before, after, orphans }: RingChange): readonly string[] {
   const newWarnings = after.warnings.filter(warning => !before.warnings.includes(warning))
   if (orphans === 0) return newWarnings

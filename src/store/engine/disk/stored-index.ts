@@ -19,8 +19,8 @@ import type { derivedRowsOf } from './derived-rows.ts'
 
 /**
  * Deletes the markers of the index and of the Merkle hashes. Put these operations into the batch
- * that records a loss of data. In a later batch, a crash in between would leave a stale index that
- * counts as complete.
+ * that records a loss of data. If they came in a later batch, a crash between the two batches would
+ * leave a stale index that counts as complete.
  */
 export const distrustIndex: readonly StorageOperation[] = [indexedKey, summedKey].map(key => ({
   type: 'delete',

@@ -3,8 +3,9 @@
  * which are signed statements that shut a peer out of the cluster for good. The protocol then
  * replicates both to the other members.
  *
- * A *grave* is the record that outlasts a garbage-collected tombstone. A write that it covers is
- * *buried*: it is dropped wherever it turns up, so that a deleted value is not resurrected.
+ * A *grave* is the small row that remains when a tombstone is garbage-collected. A write that it
+ * covers is *buried*: it is dropped wherever it turns up, so that a deleted value is not
+ * resurrected.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, type Task } from '../../../dynamo/protocol/machine/task.ts'

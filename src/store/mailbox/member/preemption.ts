@@ -51,7 +51,7 @@ export class Preemption {
     })
   }
 
-  /** Resets the aging. The caller has no upload left that could starve. */
+  /** Resets the aging. Call it when all waiting uploads are done, so that none can starve. */
   reset(): void {
     this.#cancellations = 0
   }

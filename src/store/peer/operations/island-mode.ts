@@ -49,7 +49,8 @@ const warnings = {
  */
 export async function refuseClientsIfExpired(peer: Peer, leaseMs: number): Promise<void> {
   const { storage, clock, driver, ringPeer } = runOf(peer)
-  // The 0 adds nothing to the age for the time that the last run went on after it had saved it.
+  // The last argument is how long the last run may have gone on after it saved the age.
+  // `IslandLease` adds such a margin to the age. This early check adds none.
   const age = new ReplicaAge(clock, await firstIntact(storage, [replicaAgeKey]), 0)
   const cause = age.isClockBehind ? 'clock' : 'age'
   if (age.ms() >= leaseMs) driver.step(() => ringPeer.islands.enter({ state: 'expired', cause }))

@@ -9,6 +9,9 @@
  * and then approves it. Coalesced, that would be one write from "draft" to "approved", which the
  * servers reject. So the page's own validation marks the second write with `isStep`. The entry
  * before it then gets `endsStep`, which means that no later write may replace it.
+ *
+ * `OutboxSteps` and `#steps` have nothing to do with such steps. They are the parts of the outbox
+ * that this class uses.
  */
 import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -30,7 +33,8 @@ export class Coalescing {
   /**
    * Returns the earlier entries that the new `entry` of this write replaces: those that its writer
    * has seen, and that have never been sent. An entry that may have been sent stays, because the
-   * new write needs that entry's dot to supersede it.
+   * owners may have stored it. To supersede it there, the new write must have its dot in its
+   * context, and the acknowledgement of that entry brings the dot.
    */
   replacedBy(entry: OutboxEntry, write: Write): readonly OutboxEntry[] {
     const { entries, dependents } = this.#steps

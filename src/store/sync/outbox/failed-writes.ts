@@ -161,7 +161,8 @@ export class FailedWrites {
     this.#entries.move(entry, state)
     const callers = this.#steps.callers.take(entry)
     this.#steps.storeAndShow(entry)
-    // These callers' writes are part of the refused entry, and would be sent by its `retry()`.
+    // These callers' writes stay in the refused entry, and a `retry()` would still send them. So
+    // the callers are told that their writes may yet take effect (`mayHaveHappened`).
     for (const { request, resolve } of callers)
       resolve({ ...failure, request, mayHaveHappened: true })
     const { events, options, metrics } = this.#dependencies
@@ -192,7 +193,10 @@ export class FailedWrites {
     await saved
   }
 
-  /** The deletes of a batch are discarded with any of its puts, since they can never be made. */
+  /**
+   * Discards a refused entry. If it is a put of a batch, the batch's refused deletes are discarded
+   * too. They may be sent only after all its puts have succeeded, which can no longer happen.
+   */
   async discard(entry: OutboxEntry): Promise<void> {
     const { deletes } = this.#entries.at.refused.ofBatch(entry.batch)
     const discarded = entry.value === undefined ? [entry] : [entry, ...deletes]
@@ -251,7 +255,8 @@ export class FailedWrites {
 
   /**
    * Call when neither the disk nor the network has taken an entry, as when the user edits offline
-   * on a full disk. Say that her "mi" was to replace the unsent "m". The row of "m" is still on the
+   * on a full disk. Say that she types "m", which is stored but not sent. She types on, and the
+   * write of "mi" is to replace it, but does not fit on the disk. The row of "m" is still on the
    * disk, so that entry takes its place in the outbox again, and only the call of "mi" fails.
    */
   storedNowhere(entry: OutboxEntry, { code, message }: StoreError): void {
@@ -284,6 +289,7 @@ export class FailedWrites {
     this.#entries.move(entry, asWithdrawn)
     this.#steps.deduplication.rollBack(entry.callRecords.filter(({ row }) => row !== 'stored'))
     this.#steps.storeAndShow(entry)
+    // `false` means not urgent, as in `retry`.
     this.#steps.sender.wake(entry.name, false)
   }
 }

@@ -115,7 +115,10 @@ interface FeedSession {
 
 export class ListFollower implements ListSource {
   readonly watched: WatchedList
-  /** True if the list's owner has never received the list (`#updateOrphaned`). */
+  /**
+   * True if the feed's owner has never received the list from its earlier owners, and so may lack
+   * any item (`#updateOrphaned`).
+   */
   isOrphaned = false
   readonly #dependencies: FollowerDependencies
   readonly #wholeList: Span
@@ -136,8 +139,9 @@ export class ListFollower implements ListSource {
   #isResetUnfinished = false
   /**
    * The spans that were followed when the feed was lost while a window was being filled. They are
-   * followed again once the next feed has caught up from the cursor. Otherwise a long window would
-   * never become full on a bad link. Always empty in the scope `whole list`.
+   * followed again once the next feed has caught up from the cursor. Otherwise each lost feed would
+   * begin the reads anew, and on a bad link a window that needs many reads would never become full.
+   * Always empty in the scope `whole list`.
    */
   #interruptedSpans: readonly Span[] = []
 
@@ -192,9 +196,9 @@ export class ListFollower implements ListSource {
   }
 
   /**
-   * Notes that a read has brought this item. Returns true if that read is filling a window. Its
-   * record then counts as if the feed had brought it, and so is no mismatch. If a page of the feed
-   * has brought the item meanwhile, the page counts instead.
+   * Notes that a read has brought this item. Returns true if the read's record is to count as if
+   * the feed had brought it, so that it is no mismatch. That is so if the item lies in the span
+   * that is being filled, unless the feed itself has brought the item since that read began.
    */
   isFilledBy(name: string): boolean {
     this.#activeFill?.fromRead.add(name)
@@ -337,8 +341,9 @@ export class ListFollower implements ListSource {
       this.#applyItems(session, page, areInReplica, endsReset),
       session.ended.signal
     )
-    // A reset lists no deleted items. So the mismatches that it has passed are read from a quorum,
-    // which brings their tombstones.
+    // A reset lists no deleted items. So an item that is still a mismatch when the reset has got
+    // past its key may have been deleted. Those items are read from a quorum, which brings their
+    // tombstones.
     if (isInReset && session === this.#session)
       await mismatches.readFromQuorum(this.#lastNameOf(page))
     // The cache stores a cursor only when it has written all buffered items. If pages kept arriving
@@ -412,8 +417,9 @@ export class ListFollower implements ListSource {
   }
 
   /**
-   * Applies a page's items. They and its cursor are stored in one step, and so in one commit. Only
-   * after a large page does the cursor come later.
+   * Applies a page's items. The items and the page's cursor are usually stored in one task, and so
+   * in one commit. A large page is spread over several tasks, and its cursor is then stored in the
+   * last one.
    */
   *#applyItems(
     session: FeedSession,
@@ -502,6 +508,8 @@ export class ListFollower implements ListSource {
       const item = watched.items.all.get(name)
       if (item?.sourceRecord === undefined || isListed(name) || !hasValue(item.sourceRecord))
         continue
+      // The item gets an empty record. `true` says that this counts as the feed's answer, and
+      // `false` that this peer's replica does not have that record.
       peer.view.keep(item.key, watched.items.applyAnswer(item.key, emptyRecord, true), false)
       yield
     }

@@ -17,8 +17,8 @@ import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
 import type { ForwardingDependencies } from './role.ts'
 
 /**
- * After `next`, a client without a connection tries the next server. After `suspect`, it
- * disconnects from a gateway that has stayed silent.
+ * Two waits. `next` is how long a client without a connection waits until it dials the next server.
+ * `suspect` is how long a gateway may stay silent until the client disconnects from it.
  */
 const choiceMs = { next: 3000, suspect: 5000 } as const
 const gatewaysMax = 2
@@ -95,7 +95,9 @@ export class GatewayChoice {
     reachable: readonly PeerId[]
   ): readonly WantedPeer[] {
     if (gateways.length === 0) {
-      // With a connection but no gateway, or with no server to try, the protocol's choice counts.
+      // While the client searches for a gateway, it dials only the servers that it is trying. If it
+      // is connected to a peer that is no server, or knows no server to try, it dials all the peers
+      // that the protocol wants.
       const isSearching = this.#dependencies.direct.size === 0 && this.#tried.length > 0
       return isSearching ? this.#tried : this.#wantedByProtocol
     }
@@ -158,8 +160,9 @@ export class GatewayChoice {
   }
 
   /**
-   * Returns the target whose dial error is reported for `target`. The client dials only two servers
-   * at a time, so the latest of those stands in for the servers that it has yet to try.
+   * Helps to report why the peer `target` cannot be reached. The client dials only two servers at a
+   * time, so the other servers have no dial error of their own. For one of those, this returns the
+   * server that was dialled last, whose error is reported instead. Otherwise it returns `target`.
    */
   standIn(target: string): string {
     const { ringPeer } = this.#dependencies

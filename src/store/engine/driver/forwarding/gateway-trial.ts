@@ -41,7 +41,10 @@ export class GatewayTrial {
   #slowPuts = 0
   #comparisons = 0
   #nextTrialAtMs = 0
-  /** Cancels the timers of the trial that is under way. Each trial has a new array. */
+  /**
+   * Cancels the timers of the trial that is under way. Each trial has a new array, by whose
+   * identity `#ping` recognises and ignores a late answer from an earlier trial.
+   */
   #trialTimers: (() => void)[] | undefined
 
   constructor(dependencies: ForwardingDependencies, gateways: Gateways) {

@@ -69,8 +69,9 @@ import type { CausalContext } from '../../../../../dynamo/core/versions/causal-c
 const dropped: readonly Uint8Array[] = [
   firstFormatSpareKey('seed'),
   firstFormatSpareKey('cluster'),
-  // This is the id under which the peer assigns (*mints*) dots to writes. The first format did not
-  // count the dots of a copy, so the next run must take a new id.
+  // This is the id under which the peer assigns (*mints*) dots to writes. A row of the first format
+  // did not store the last counter that its copy had given out. The peer cannot continue those
+  // counters, so the next run must take a new id.
   mintingIdKey,
   // This row says that the peer has no copies left to move. That is no longer true, because the new
   // key of an entry lies in another partition. Without the row, the next run hands on what it does
@@ -86,9 +87,9 @@ const dropped: readonly Uint8Array[] = [
 export const fromFirstFormat: MigrationStep = {
   async *convert(storage) {
     // Keys of two parts begin with the byte 0xff, and so may an old binary key. Such an old key may
-    // thus equal the new key of an entry. The entry's converted row has both merged, and must be
-    // the one that counts. Of two rows with one key the later counts, so the range of 0xff is
-    // converted first.
+    // thus equal the new key of an entry. That key is then written twice: once with the old key's
+    // record alone, and once with the entry's record merged in. The merged row must win. A later
+    // write replaces an earlier one, so the old keys that begin with 0xff are converted first.
     const twoPartKeys = rowKey(Uint8Array.of(0xff))
     for (const range of [{ prefix: twoPartKeys }, { prefix: prefixes.row, before: twoPartKeys }])
       for await (const rows of pagesOf(storage, range)) yield convertedCopies(storage, rows)
