@@ -61,7 +61,10 @@ export interface Uploads {
 
 /** A file for a page to show. */
 export interface FileView {
-  /** `'not uploaded yet'` and `'waiting for the network'` pass. Any state can become `'deleted'`. */
+  /**
+   * `'not uploaded yet'` and `'waiting for the network'` are temporary. Any state can become
+   * `'deleted'`.
+   */
   readonly state:
     | 'loading'
     | 'ready'
@@ -83,8 +86,9 @@ export interface Files {
    * change or delete the original.
    *
    * Give the `list` of the entry as `group`. Whoever may add an entry there may add a file. If only
-   * actions write your entries, name a collection in which the role has `'own'`, and send the
-   * reference in the action. Every member whose role names that collection can open those files.
+   * actions write your entries, users may add none there. Then give the list of another collection,
+   * in which the user's role has the access `'own'`, and send the reference in the action. Every
+   * member whose role may read that collection can open those files.
    *
    * With `encrypt`, the file is encrypted with AES-256-GCM and a random key, which is part of the
    * reference. So keep the reference in an encrypted collection. The server then sees only the
@@ -129,15 +133,17 @@ export interface Files {
    * makes the copy later, without the bytes passing through this device. The copy is a file of its
    * own, and counts as the copying user's.
    *
-   * When a card moves to another team, store the copy by the move's `change`. Leave the old photo
-   * to a sweep, because a concurrent edit can keep the card in its old list.
+   * When you move an entry to another team, copy its photo, and put the new reference into the
+   * entry with the move's option `change`. Do not delete the old photo then, because a concurrent
+   * edit can keep the entry in its old list. Leave that to a job that deletes the files to which no
+   * entry refers.
    *
    * @example const moved = await files.copy(photo, 'board:43')
    */
   copy(file: FileReference, group: string): Promise<FileReference>
   /**
    * Deletes a file for everybody. Resolves when that is on this device's disk, also offline. The
-   * delete is sent later, after this device's copies of the file.
+   * delete is sent later. If this device has called `copy` for the file, that copy is sent first.
    *
    * A delete is final. Other devices drop their copies when they next read the file online, so do
    * not take files out of the server's folder by hand. The user's role and the option `mayDelete`

@@ -60,14 +60,18 @@ function withProgress(init: RequestInit, progressed: () => void): RequestInit {
       )
     }
   })
-  // S3 refuses chunked encoding.
+  // Without a length, `fetch` would send the stream in chunked encoding, which S3 refuses.
   const headers = new Headers(init.headers)
   headers.set('content-length', String(bytes))
   const streamed = { ...init, headers, body: stream, duplex: 'half' }
   return streamed
 }
 
-/** Amazon sends the status 200 before a long call has ended, and may then send an error as the body. */
+/**
+ * Amazon sends the status 200 before a long call has ended, and may then send an error as the body.
+ * This throws for a transient one, so that the call is retried. The last attempt leaves the answer
+ * to the caller.
+ */
 export function mustHaveNoLateError(text: string, { isLast }: Attempt): void {
   if (!isLast && /^(InternalError|SlowDown|ServiceUnavailable)$/.test(s3CodeOf(text) ?? ''))
     throw transientError('S3 has sent an error with the status 200.', 'broken')

@@ -45,6 +45,7 @@ export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
 export interface Entrance {
   /** How many connections are not admitted yet, and have sent something lately. */
   readonly pendingConnections: number
+  /** Registers a new inbound connection. The entrance calls `end` to close it. */
   accept(host: string, port: number, end: () => void): PendingConnection
   /**
    * False for an HTTP request that may neither connect nor read `dynamesh.json`, the list of
@@ -53,7 +54,11 @@ export interface Entrance {
   isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */
   peerList?(): string
-  /** The addresses of another durable member; none for anybody else. @default none */
+  /**
+   * The addresses of another server of the cluster, or none if `peer` is not one. A WebSocket that
+   * is meant for that server, but that a balancer has handed to this one, is tunnelled there.
+   * @default none
+   */
   edgeAddresses?(peer: string): readonly string[]
   /** A request for a WebSocket has come without its Upgrade header. */
   missedUpgrade?(): void
@@ -67,7 +72,7 @@ export interface EntranceOptions {
   readonly announce: readonly string[]
   readonly proxies?: readonly string[]
   readonly isLocalOnly?: boolean
-  /** The addresses of another durable member; none for anybody else. */
+  /** See `Entrance.edgeAddresses`. */
   readonly edgeAddresses: (peer: string) => readonly string[]
   readonly clock: Clock
   readonly logger?: Logger
@@ -192,6 +197,7 @@ export interface MeshOptions {
   readonly lan?: LanCluster | undefined
   readonly seed: Uint8Array
   readonly relays?: readonly string[]
+  /** This peer registers at `relays` under one topic for each of these keys. */
   readonly clusterKeys?: readonly Identity[]
   readonly transports: Pick<
     TransportSet,
@@ -205,6 +211,7 @@ export interface MeshOptions {
   readonly relay: boolean
   readonly clock: Clock
   readonly logger?: Logger
+  /** Returns a random number between 0 and 1. */
   readonly fraction: () => number
   /** True for peers that may receive gossip. */
   readonly isAdmitted: (peer: PeerId) => boolean

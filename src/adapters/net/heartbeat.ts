@@ -83,6 +83,7 @@ export class Heartbeat {
     const restMs = this.#heardMs + this.#idleMs - nowMs
     if (restMs > 0 && !this.#isDoubted) return this.#scheduleCheck(restMs)
     this.#scheduleCheck(this.#isDoubted ? pingEveryMs.doubted : pingEveryMs.idle)
+    // `sending` may have just sent a ping. Only a doubted connection gets another so soon.
     if (this.#isDoubted || nowMs - this.#pingedMs >= pingEveryMs.busy) this.#ping()
   }
 

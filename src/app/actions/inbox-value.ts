@@ -5,15 +5,19 @@
  * Two parties write an inbox: the device and the back ends. *Page* here means the device's side,
  * the app's code in a browser.
  *
- * When all actions of an inbox are answered and its device does not remove them, a back end
- * replaces each by a *stub*, which has no input. A stub has its id in the field `answered`, so
- * nobody takes it for an action. The device ends its list with a version marker, `pageMark`. A back
- * end's list lacks that marker, and so does a list that 0.3.0 has stored.
+ * The device removes an action once it is done with the answer, but a device may never come back.
+ * So when all actions of an inbox are answered, a back end replaces each by a *stub*, which has no
+ * input. That leaves little for a starting back end to read. A stub has its id in the field
+ * `answered`, so nobody takes it for an action.
+ *
+ * The device ends its list with a version marker, `pageMark`. A back end's list lacks that marker,
+ * and so does a list that 0.3.0 has stored.
  *
  * Three fields of an action matter here (`stored.ts`). `waitsFor` names the device's other work,
- * such as uploads, that must be sent first. `isBlocked` keeps back ends from running the action.
- * `lost` marks an action that the device has put back into its inbox, because the servers were
- * restored from a backup that lacks the action's answer (`app/policy/action-journal.ts`).
+ * such as uploads, that must be sent first. `isBlocked` is set when an inbox is read, if that work
+ * may be missing, and keeps back ends from running the action. `lost` marks an action that the
+ * device has put back into its inbox, because the servers were restored from a backup that lacks
+ * the action's answer (`app/policy/action-journal.ts`).
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import { actionsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
@@ -60,8 +64,8 @@ export const pageCodec: Codec<List> = codecEndingIn(pageMark)
 /**
  * The codec for a write that only removes actions. It adds the marker `less`, which lets a server
  * with a nearly full disk store the write in its reserved space (`app/policy/write-priority.ts`).
- * Such a server refuses ordinary writes that make a record grow, and even a write that only removes
- * actions can do that.
+ * Such a server refuses ordinary writes that make a record grow. This write has fewer actions, but
+ * the record as a whole can still grow by it.
  *
  * Say that Ada's device removes an answered action from her inbox. She then sends an action that
  * deletes a team, to free space. If the server refused the first write, her new action would wait
@@ -109,9 +113,10 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
     if (bytes > valueBytesMax) return []
     const { list, isMarked } = decoded(value)
     const hasWaitingAction = list.some(({ isBlocked, waitsFor }) => isBlocked ?? waitsFor)
-    // This detects a value that a server has imported from a backup of the device, instead of
-    // getting it from the device's outbox. Such an import derives the write's dot from its request
-    // id.
+    // `isRestored` is about a backup of the device, and not of the servers. It is true if the list
+    // has a waiting action, and a server has imported it from such a backup, instead of getting it
+    // from the device's outbox. The dot tells, because an import derives it from the write's
+    // request id.
     const isRestored =
       hasWaitingAction && dot === formatDot(backupDot(peerId as PeerId, requestId as RequestId))
     return { list: isRestored ? list.map(afterRestore) : list, isMarked }

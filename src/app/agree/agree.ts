@@ -41,8 +41,9 @@ interface Call {
 type Outcomes = ReadonlyMap<Call, Outcome>
 
 /**
- * One round of a proposal in which this peer has offered a changed value, with the results that its
- * calls get if that value counts. An owner may have accepted it, even if the round was outbid.
+ * Despite its name, this is a single round: one in which this peer has offered a changed value.
+ * `outcomes` are the results that the calls get if that value takes effect. An owner may have
+ * accepted it, even if the round was outbid.
  */
 interface Proposal {
   readonly ballot: Ballot
@@ -54,7 +55,7 @@ const waitingCalls = new WeakMap<Peer, Map<string, Call[]>>()
 /** The last change of each key that is not in the continuous backup yet. */
 const unsavedChanges = new WeakMap<Peer, Map<string, Promise<void>>>()
 const codec = json<unknown>()
-/** An upper bound for the bytes that the two ballots add to a stored value. */
+/** An upper bound for the bytes that the promised and the accepted ballot add to a stored value. */
 const stateBytes = 128
 
 /**

@@ -34,11 +34,11 @@ export class Discovery {
 
   poll(): void {
     const { view } = this.#dependencies
-    // The targets that must be polled for are users' private lists. A back end follows such a list
-    // as soon as it writes a row to it. But back end A may write the first row of Ada's list and
-    // then crash. Back end B learns of that list, and checks its row, only by a poll. Such a crash
-    // is most likely during a deploy, which is just after B's start, so these polls get ever
-    // slower.
+    // Polling for targets is only a safeguard. A back end follows a user's private list as soon as
+    // it writes a row to it. But say that back end A writes the first row of Ada's list, and then
+    // crashes. Back end B learns of that list, and checks its row, only by a poll. A is most likely
+    // to die during a deploy, when B has just started to replace it. So B polls often at first, and
+    // then ever more slowly.
     if (view.listTargets !== undefined) this.#poll(() => this.#findTargets(), 'ever slower')
     if (view.listSubscopes !== undefined)
       this.#poll(() => this.#findSubscopes(), view.followsSubscopes ? 'steady' : 'ever slower')

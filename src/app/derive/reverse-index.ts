@@ -4,11 +4,13 @@
  * Ada, so only this index tells that her list has a row to delete.
  *
  * An index entry is an observed-remove set of scopes: a write removes only the scopes that it has
- * read, and concurrent values are united. Back ends keep to an order, so that the index lists every
- * row. To add, they first create the row, and then add its scope. To remove, they first read the
- * index entry, then look for the row, and then write the entry with the context of that read. Say
- * that one back end finds no row in Ada's list, while another creates that row and adds her scope.
- * The first one has not read that addition, so its removal leaves her scope in the index.
+ * read, and concurrent values are united. Its key is the id that the source's rows have (`rowId`).
+ *
+ * The index must list every row, so back ends take their steps in a fixed order. To add, they first
+ * create the row, and then add its scope. To remove, they first read the index entry, then look for
+ * the row, and then write the entry with the context of that read. Say that one back end finds no
+ * row in Ada's list, while another creates that row and adds her scope. The first one has not read
+ * that addition, so its removal leaves her scope in the index.
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'

@@ -32,12 +32,12 @@ export interface EntryHistory<Value = unknown> {
 }
 
 /**
- * Returns the history of an entry, also of a deleted one. Its collection needs the option `history`
- * in the model. It gives the newest 100 records, and takes `{ limit }` for more. Throws
+ * Returns the history of an entry, even if the entry is deleted. Its collection needs the option
+ * `history` in the model. It gives the newest 100 records, and takes `{ limit }` for more. Throws
  * `ERR_OPTIONS`.
  *
- * A write that changes nothing has no record. A write that dismisses a conflict has a record, whose
- * `before` shows the value that had lost the conflict.
+ * A write that changes nothing has no record. A write that settles a conflict by keeping the shown
+ * value does have one. Its `before` is the value that had lost the conflict.
  *
  * Typing is combined into one record. If Ben types "Gas smell" into a field, his record ends when
  * he pauses for five seconds, or when anything else changes in the entry. A write counts as typing

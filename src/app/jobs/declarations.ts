@@ -47,7 +47,10 @@ export function declaredIn(
   }
 }
 
-/** Checks that the server can read the named collection, and returns whose collection it is. */
+/**
+ * Checks that the server can read the named collection, and returns its audience: whether each team
+ * has its own entries, each user has hers, or everybody shares them.
+ */
 function checkedScopeOf(
   name: unknown,
   where: string,
@@ -56,6 +59,7 @@ function checkedScopeOf(
 ): 'team' | 'private' | 'public' | undefined {
   const collection = rules && checkedRules(rules).model?.collections.get(name as string)
   if (collection === undefined) problem(`${where} must name a collection of the option model`)
+  // A collection of shared text is the one kind that has no `options`.
   else if (!collection.options || collection.encrypted)
     problem(`${where} is encrypted or shared text, which the server cannot read`)
   return collection?.audience
@@ -78,6 +82,8 @@ function checkDerived(
   const intoScope = checkedScopeOf(name, where, rules, problem)
   const fromScope = checkedScopeOf(reader.get('from'), `${where}.from`, rules, problem)
   if (typeof reader.get('rows') !== 'function') problem(`${where}.rows must be a function`)
+  // A view of teams' entries may fill any collection. A view of a public collection may not fill a
+  // collection of the teams. A private collection is never a source.
   const areScopesWrong = fromScope === 'private' || (fromScope === 'public' && intoScope === 'team')
   if (reader.get('from') === name || areScopesWrong)
     problem(

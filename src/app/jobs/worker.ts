@@ -1,17 +1,21 @@
 /**
- * The queue consumer of one back end. It follows the change feeds of the queue's lists, and runs
- * the jobs and hooks of its shards. An *item* is one queued job or change event, and a *strand* is
- * a FIFO partition of items (`stored.ts`).
+ * The queue consumer of one back end. The queue is stored in lists, whose change feeds this worker
+ * follows. An *item* of the queue is either a job or a *change event*, which describes one write of
+ * an entry. For an event the worker calls a *hook*, a function of the app.
  *
- * A *change event* describes one write of an entry, and a *hook* is the app's function that is
- * called for it. There are three stages. `#intake` puts change events in order and writes their
- * missing history records, `#calls` calls the app's jobs and hooks, and `#schedules` enqueues cron
- * runs. A stage that returns a number asks to be run again after that many milliseconds.
+ * Items that must run in order form a *strand*, a FIFO partition of the queue (`stored.ts`).
+ * Different strands run concurrently. Strands are hashed into *shards*, which the back ends divide
+ * among themselves, and this worker runs only the strands of its own shards.
  *
- * Each stage is a `Strands`, which runs the items of one strand in order, and different strands
- * concurrently. Strands are hashed into *shards*, which the back ends divide among themselves.
- * `#overflow` leaves change events in the stored queue while too many are in memory. `stuckList`
- * has the strands that keep failing, and an operator's orders for them.
+ * The work has three stages, each run by a `Strands`. When Ada edits a task, the event first goes
+ * to `#intake`, which puts it in order, and writes its history record if that is missing. It then
+ * goes to `#calls`, which calls the hook, and deletes the item. A job goes straight to `#calls`.
+ * The third stage, `#schedules`, enqueues the jobs of cron schedules. If a stage's function returns
+ * a number, it is run again after that many milliseconds.
+ *
+ * While too many events are in memory, `#overflow` leaves further ones in the stored queue, and
+ * loads them later. The list `stuckList` has the strands that keep failing, and an operator's
+ * orders for them.
  *
  * The word *group* has two meanings here. `#shards.group` is the set of back ends. `groupOf` gives
  * the name that all strands of one job, or of one collection, share.
@@ -55,7 +59,10 @@ export type WorkerDependencies = Declared &
   Pick<JobDependencies, 'peer' | 'environment' | 'app' | 'nowMs'> &
   Pick<ChangeDependencies, 'model' | 'counts'> & {
     readonly onError: (failure: ActionFailure) => unknown
-    /** The result of `publishSchedules`. */
+    /**
+     * Resolves to true once this back end has stored the names of its schedules
+     * (`publishSchedules`), or to false if it has stopped first. The schedules wait for it.
+     */
     readonly published?: Promise<boolean>
     readonly changesMax?: number | undefined
   }
@@ -86,9 +93,9 @@ export class Worker {
   readonly #intake: Strands
   /**
    * For each strand, the last item that has passed the intake, and the servers that were read for
-   * it. The next read starts at that item, and so skips the tombstones of the events that are done.
-   * That holds only while the same servers are up, because a server that has come back may bring
-   * earlier events.
+   * it. The next range read starts at that item, so that it need not scan the tombstones of all
+   * earlier events again. If other servers are up by then, it starts at the strand's beginning,
+   * because a server that has come back may bring earlier events.
    */
   readonly #intakePositions = new RecentMap<string, { item: string; owners: string }>(16_384)
   /**
@@ -130,6 +137,7 @@ export class Worker {
       ...given,
       signal,
       group: this.#shards.group,
+      // The callback tells whether a stuck job's item is gone, so that its record can be deleted.
       stuck: new StuckActions(basics, async name => {
         const { values } = await this.#read(name.slice(jobSenderPrefix.length))
         return values.length === 0
@@ -252,6 +260,10 @@ export class Worker {
     })
   }
 
+  /**
+   * Creates the overflow. Its scans of the stored queue run as a further stage. A scan is not tied
+   * to one shard, so its `mayRun` is always true.
+   */
   #newOverflow(given: WorkerDependencies): Overflow {
     return new Overflow({
       changesMax: given.changesMax ?? waitingChangesMax,
@@ -366,9 +378,10 @@ export class Worker {
   }
 
   /**
-   * Records the strand's events up to `first`, from a range read. The feed comes from one server,
-   * which may have missed an earlier event. Resolves to false if an event must wait for a server
-   * that was cut off (see `awaitsIsland`).
+   * Records the strand's events up to `first`, from a range read of all servers that are up.
+   * `owners` is the ids of those servers, joined into one text to compare with that of the last
+   * read. `ownersAway` are the queue's other servers. Resolves to false if an event must wait for
+   * one of those (see `awaitsIsland`).
    */
   async #recordUpTo(
     first: string,

@@ -1,7 +1,7 @@
 /**
- * Items in an order that people choose, by fractional indexing. An item's place is one register of
- * its own entry, and a move writes nothing else. So no mix of concurrent moves can double an item
- * or lose one.
+ * Items in an order that people choose, by fractional indexing. An item's column and position are a
+ * single last-write-wins value in its own entry, and a move writes nothing else. So no mix of
+ * concurrent moves can double an item or lose one.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -131,8 +131,8 @@ export function inColumns<Item extends Placed, Column extends string>(
 }
 
 /**
- * The place for the item `id`, which may be new or among `items`. If it is there already, this is
- * the place that it has.
+ * Returns the place that puts the item `id` at `destination`. The item may be new, or among
+ * `items`. If it is at the destination already, the result is its present place.
  *
  * Pass all items of the list, also those that a filter hides. They may be entries, or rows of
  * TanStack DB. If two users insert at one spot, all their items are there, in a random order, and

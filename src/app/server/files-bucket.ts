@@ -103,9 +103,10 @@ export async function moveUploads(
     for (const result of await Promise.allSettled(Array.from({ length: movesMax }, work)))
       if (result.status === 'rejected') throw notMovedError(folder, result.reason)
   }
-  // The tombstones of deleted files go first, so that no deleted file is uploaded. Then come the
-  // files, and last the markers of finished uploads (*arrivals*). A marker tells a device that the
-  // server has its file, so it must not be in the bucket before that file.
+  // The tombstones of deleted files go first, so that `upload` finds them in the bucket, and skips
+  // those files. Then come the files, and last the markers of finished uploads (*arrivals*). A
+  // marker tells a device that the server has its file, so it must not be in the bucket before that
+  // file.
   await move(`${tombstonesFolder}/`, ({ path }) => bucket.extended?.delete(path))
   await move('', file => upload(folder, file, bucket, calls))
   await move(`${arrivalsFolder}/`, ({ path }) => bucket.extended?.arrivals?.add(path))
@@ -127,6 +128,7 @@ async function upload(
   const body = await openAsBlob(join(folder, path))
   const answer = await calls.run(
     async attempt => {
+      // The signature covers only the path and the size, so the file's hash is not computed.
       const { url, headers } = await target.sign({ path, bytes, hash: '' })
       return fetchOnce(url, { method: 'PUT', headers, body }, attempt)
     },

@@ -5,7 +5,8 @@
  * deploy, or what a service worker makes up without a network.
  *
  * A mistake loses no work either way. But an ended login that is taken for offline shows Ada's data
- * to the next person at her computer, so an answer that could be both ends the login.
+ * to the next person at her computer, so if an answer could mean either, it counts as "not logged
+ * in".
  */
 import { isRedirectedAway, isOtherPage, isOutage } from '../files/responses.ts'
 import { mediaTypeOf } from '../../store/support/responses.ts'

@@ -3,10 +3,11 @@
  * prefixes), has the back end's own calls such as `add` and `remove`, and starts the background
  * work for deleted teams.
  *
- * A user can create (*found*) a team offline, when no server can give her a grant for it. So she
- * gets a grant in advance, for all team ids that contain her current *generation*, which is a
- * number (`../model/ids.ts`). If Ada is later removed from a team that she has founded, that grant
- * would still let her in. So her generation is then *ended*, and she gets a new one.
+ * A user can create (*found*) a team offline, when no server can give her a grant for it. So each
+ * user has a number, her *generation*, which her device puts into the id of each team that she
+ * founds (`../model/ids.ts`). She gets a grant in advance for all team ids with that number. If Ada
+ * is later removed from a team that she has founded, that grant would still let her in. So her
+ * generation is then *ended*, and she gets a higher one, which is the time in seconds.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
@@ -244,6 +245,7 @@ async function grantsOf(
   const beginGeneration = async (): Promise<number | undefined> =>
     isIsland ? undefined : memberships.endGeneration(user, lastEnded).catch(unlessFull)
   const generation = lastEnded < currentGeneration ? currentGeneration : await beginGeneration()
+  // A team gives no grants unless its own list of members has her too.
   const heldRoles = teams.flatMap(({ id, role, listedRole }) =>
     listedRole === undefined ? [] : [[id, role, listedRole] as const]
   )
@@ -265,11 +267,13 @@ function lastEndedGeneration(
   const hasLostFounderRole = roles.some(
     ([team, role]) => role !== founderRole && generationOf(team, user) === currentGeneration
   )
-  // Say that Ada is removed from a team that she has created, which ends her generation, and that
-  // the servers are then restored from an earlier backup. That generation would be current again. A
-  // new generation's number is the time in seconds, so all those from before a restore are below
-  // the restore's second, and they all count as ended. A restore to the latest point of a
-  // continuous backup loses no removal, and needs none of this.
+  // A restore can undo the end of a generation. Say that Ada is removed from a team that she has
+  // founded, and that the servers are then restored from an earlier backup. Her ended generation
+  // would be current again. So all generations from before a restore count as ended. Their numbers
+  // are times in seconds, so none is above the second of the restore.
+  //
+  // `restoredMs` is the time of the last restore that may have lost a removal, or 0. A restore to
+  // the latest point of a continuous backup loses none, and does not count.
   const endedByRestore = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
   return hasLostFounderRole ? Math.max(currentGeneration, endedByRestore) : endedByRestore
 }

@@ -37,8 +37,8 @@ export async function credentialOptions(
   }
   if (secret.length === 0 && !invocation.switch('open'))
     return authorityOptions(invocation, terminal)
-  // An empty DYNAMESH_KEY counts as unset, because a container's template leaves unused variables
-  // empty.
+  // Beside a secret or `--open`, an empty DYNAMESH_KEY counts as unset, because a container's
+  // template leaves unused variables empty.
   const isKeyEmpty = !invocation.has('key-file') && terminal.environment[keyVariable]?.trim() === ''
   if (isKeyEmpty) return { ...secretOptions, ...ticketOptions(invocation, terminal) }
   // A secret or `--open` is given. The settings of an authority are read only to report a conflict,

@@ -35,7 +35,10 @@ export interface StoredReferences {
   readonly recordedNames: ReadonlySet<string>
   /** The sources with a value that is not plain text, so that it may hide a reference. */
   readonly opaqueSources: ReadonlySet<string>
-  /** True if a record of a history cannot be decrypted. `needed` does not name the files of those. */
+  /**
+   * True if a record of a history cannot be decrypted. Its files are then unknown, because the
+   * app's `needed` does not list the files of records either.
+   */
   readonly hasOpaqueRecords: boolean
 }
 
@@ -46,10 +49,10 @@ export const sourcesIn = ({ keys, lists }: ReadLog): ReadonlySet<string> =>
   new Set([...keys.map(sourceOfKey), ...lists.map(list => toHex(list))])
 
 /**
- * Finds the files whose paths, `group/BYTES/HASH`, occur in a stored value. `suspects` are the
- * names of files that a relay has. For those, the hash alone counts too, since an app may store a
- * reference in a form of its own. `losers` are searched too: they are values that have lost a
- * conflict, and that the app has decrypted.
+ * Finds the files whose paths, `group/BYTES/HASH`, occur in a stored value. An app may also store a
+ * reference in a form of its own. So for each of the `suspects`, which are names of files that a
+ * relay has, its bare hash counts as a reference too. `losers` are searched too: they are values
+ * that have lost a conflict, and that the app has decrypted.
  */
 export async function storedReferences(
   peer: Peer,

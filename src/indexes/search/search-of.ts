@@ -53,7 +53,7 @@ export function searchOf<Value>(
   const rangesOf = (text: string): CountQuery => {
     const [first, ...and] = wordRanges(text)
     // A text without words finds nothing, so it gets a prefix that no key has. The index is still
-    // asked, so that the result says whether it is whole.
+    // asked, so that the result says whether the index is complete.
     return first ? { ...first, and } : { prefix: ['nothing'] }
   }
   const orderedRangesOf = (text: string): CountQuery => {

@@ -47,8 +47,8 @@ export interface Stored {
   /** When the store deletes the row by itself, in milliseconds since 1970. */
   readonly expiresAtMs?: number | undefined
   /**
-   * The id of the user on whom the row depends. A row that a sign-up wrote before its user counts
-   * only if that user exists.
+   * The id of the user on whom the row depends. A sign-up writes rows such as the password before
+   * it writes the user. Readers ignore such a row until that user exists.
    */
   readonly needsUser?: string | undefined
 }
@@ -107,8 +107,9 @@ export class Register {
   readonly #isRemoval: boolean
 
   /**
-   * `isRemoval` says that the changes remove an account or a login. Each write then gets a
-   * mark, for which a server with a full storage gives up all of its reserved space.
+   * `isRemoval` says that the changes remove an account or a login. Each written value then ends
+   * with `accountRemovalMark`. A server with a full disk keeps some space for urgent writes, and
+   * the mark lets this write use that space. So Ada can still sign out there.
    */
   constructor(store: Store, key: Key, isRemoval = false) {
     this.#store = store
@@ -285,7 +286,8 @@ const rowIn = (value: Value): Stored | undefined => (typeof value === 'object' ?
  *
  * - A removal or an update counts as not applied, unless the lineage names it. Say that Ada's
  *   server retries a removal, and finds the key deleted. Only the call that has removed a row
- *   deletes its key, and hers has not got that far. So another server has removed the row.
+ *   goes on to delete its key, and her server's call has not deleted it yet. So the removal was
+ *   another server's.
  * - After an insert, a removed row may have been this call's own: stored, and then removed by
  *   somebody else. So that case is left to `appliedProposalOf`, as if there were a row.
  */

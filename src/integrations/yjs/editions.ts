@@ -1,6 +1,7 @@
 /**
- * Incarnation numbers, which say which records of a log belong to the present document. A Yjs
- * document is stored as a key and a *log*, which is a list whose *records* are Yjs updates.
+ * Editions are incarnation numbers, which say which records of a log belong to the present
+ * document. A Yjs document is stored as a key and a *log*, which is a list whose *records* are Yjs
+ * updates.
  *
  * Say that Ada deletes the note `monday`, and Ben later begins a new note of that name. The log may
  * still have some of the old text, which must not appear in his note. So each time a document is
@@ -49,6 +50,8 @@ export function editionsOf(
   const isDeleted =
     lists.length === 0 &&
     (deletes.length > 0 || records.some(({ name }) => name?.edition !== undefined))
+  // `deletedUntil` is the latest of these times: what the key's values remember, the times of its
+  // tombstones, and, if the document is deleted now, the times of all its records.
   const times = [
     ...lists.map(({ deletedUntil }) => deletedUntil),
     ...deletes.map(({ hybridTime }) => hybridTime),

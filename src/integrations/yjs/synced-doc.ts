@@ -68,9 +68,9 @@ export interface DocStatus {
 
 export interface SyncedDoc {
   /**
-   * Resolves when the stored document has been applied, or the sync has ended. Offline that is what
-   * this device has of it, and it waits if the device has nothing. Rejects with `ERR_FORBIDDEN` if
-   * the ticket has no grant to read the key.
+   * Resolves when the stored document has been applied, or the sync has ended. Offline, it resolves
+   * with this device's copy of the document, or waits if the device has none. Rejects with
+   * `ERR_FORBIDDEN` if the ticket has no grant to read the key.
    */
   readonly loaded: Promise<void>
   /** A live value that says whether the document is loaded, and whether its edits are safe. */

@@ -31,6 +31,7 @@ export interface UploadEntry {
 export interface AlbumRecord {
   /** Changes with each statement. It is the condition of the next statement's compare-and-swap. */
   readonly version: string
+  /** The stamp and the size of the object in the bucket that holds the latest statement. */
   readonly statement: { readonly stamp: string; readonly bytes: number } | undefined
   /** True if the group's link was replaced. All files are then deleted after their grace period. */
   readonly isErased: boolean
@@ -40,7 +41,10 @@ export interface AlbumRecord {
   readonly uploads: ReadonlyMap<string, UploadEntry>
   /** For each album that may read this album's bytes, the time of its latest loan. */
   readonly borrowers: ReadonlyMap<string, number>
-  /** The time at which the relay first found the album's mailbox missing. */
+  /**
+   * Each album belongs to the mailbox that has its group's entries. This is the time at which the
+   * relay first found that mailbox missing.
+   */
   readonly orphanedMs: number | undefined
 }
 

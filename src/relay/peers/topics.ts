@@ -75,6 +75,7 @@ export class Topics {
     for (const topic of gone.vouchers.keys()) this.#byTopic.delete(topic, gone)
     this.#byAddress.delete(gone.connection.address, gone)
     const others = this.#sharingTopic(gone)
+    // If the same peer still has another registration, the others are not told that it has left.
     if (others.some(({ peer }) => peer === gone.peer)) return
     for (const { connection } of others) connection.send({ type: 'left', peer: gone.peer })
   }

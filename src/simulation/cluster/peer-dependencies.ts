@@ -35,9 +35,9 @@ export interface PeerProfile {
   /** @default true */
   readonly durable?: boolean
   readonly zone?: string
-  /** How it gets in. @default an open cluster */
+  /** Its credentials for the cluster. @default an open cluster */
   readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
-  /** False for a peer that no other joins by, as for a browser. @default true */
+  /** False if other peers do not join the cluster through it, as with a browser. @default true */
   readonly isEntrance?: boolean
   /** True for a browser. It starts no peer by itself: one of its tabs does. @default false */
   readonly hasTabs?: boolean
@@ -89,7 +89,12 @@ export interface SimulatedPeerDependencies {
   hides(request: RequestId): boolean
   readonly evictAfterMs: number
   readonly tombstoneGraceMs: number
+  /** How many members the peer keeps connections to. */
   readonly neighboursMax: number | undefined
+  /**
+   * The bytes of values in one part of a record. A low limit makes small records travel in parts.
+   */
   readonly partBytesMax: number | undefined
+  /** Caches of pure results, such as rings, that all peers of the simulation share. */
   readonly shared: SharedWork
 }

@@ -1,8 +1,9 @@
 /**
  * The names of the faults that a simulation injects into a ring, and the types and helpers that
- * inject them. Most names say what happens. `clog` holds a link's messages back for a while. In
- * `leave-deserted`, a leaving peer is cut off and evicts all others. In `vanish`, a tab goes for
- * good without a word.
+ * inject them. Most names say what happens. `partition-bridge` splits the peers into two halves,
+ * and one peer that reaches both. `reset` breaks one connection, and `clog` holds a connection's
+ * messages back for a while. In `leave-deserted`, a leaving peer is cut off and evicts all others.
+ * In `vanish`, a tab goes for good without a word.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'

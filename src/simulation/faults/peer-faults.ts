@@ -61,7 +61,10 @@ export const pause: FaultAction = scene =>
     return `for ${durationMs} ms, ${how}`
   })
 
-/** Sets the wall clock wrong, or corrects it. Only timestamps may be affected. */
+/**
+ * Sets the wall clock wrong, or corrects it. A correct peer then differs only in the timestamps
+ * that it writes.
+ */
 export const clockJump: FaultAction = scene =>
   onPeer(scene, peer => {
     const skewMs = scene.random.below(3) === 0 ? 0 : drawSkew(scene.random)
@@ -70,7 +73,10 @@ export const clockJump: FaultAction = scene =>
     return `by ${jumpMs} ms`
   })
 
-/** Error of a wall clock, forward or back: milliseconds as often as years. */
+/**
+ * Draws the error of a wall clock, forward or back. Its order of magnitude is drawn first, so it
+ * ranges from milliseconds to years.
+ */
 export function drawSkew(random: Prng): number {
   const skewMs = random.below(2 ** random.below(33)) * (1 + random.below(100))
   return random.below(2) === 0 ? skewMs : -skewMs

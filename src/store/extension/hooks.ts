@@ -10,7 +10,7 @@ import type { WriteCheck } from '../../dynamo/core/write-check.ts'
 import type { Logger } from '../../dynamo/ports/logger.ts'
 import type { IndexRecords } from './index-records.ts'
 
-/** A peer has one such object, also through a restart after a lost storage. */
+/** A peer has one such object, and keeps it when it restarts after the loss of its storage. */
 export interface PeerHooks extends WriteCheck, UserLimit {
   // The app sets these and the inherited fields, and the store reads them.
 
@@ -26,7 +26,10 @@ export interface PeerHooks extends WriteCheck, UserLimit {
 
   /** Is absent in a peer that tabs share, because its engine may run in another tab. */
   engine?: EngineView
-  /** Only a peer with a folder has it. A page finds the records of its indexes by itself. */
+  /**
+   * Opens the key-value store in which the device keeps its indexes. Only a peer with a folder has
+   * this hook, because a page opens that store by itself.
+   */
   openIndexRecords?: () => IndexRecords
   /**
    * Is absent without a continuous backup. It resolves when all that the peer has committed is in

@@ -37,7 +37,10 @@ export interface Dependency {
   readonly id: string
   /** The kind of the part. */
   readonly kind: string
-  /** True if each tab has such work of its own. Otherwise the answer of one tab counts for all. */
+  /**
+   * True if the work lives in the memory of single tabs, so that the outbox must ask every tab
+   * whether it is done. Otherwise it is enough that one tab says so.
+   */
   readonly isPerTab?: boolean
   /**
    * If this is set, the write waits until the part has reached this named milestone ({@link
@@ -47,8 +50,9 @@ export interface Dependency {
   /** How long a connected device waits. @default for ever */
   readonly waitMsMax?: number
   /**
-   * True if the part may itself wait for `peer.sent()`. That call would wait for the dependent
-   * write, which waits for the part, so `peer.sent()` must break this deadlock.
+   * True if the part may itself wait for `peer.sent()`. That would be a deadlock: the call waits
+   * for the dependent write, which waits for the part. So `peer.sent()` waits only a limited time
+   * for such a write.
    */
   readonly mayAwaitWrites?: boolean
 }

@@ -256,14 +256,15 @@ interface WebRtcConnection extends EventTarget {
 }
 
 /**
- * Interval and duration of polling the bytes that an unauthenticated peer has sent over WebRTC,
- * which has no per-message event. By the end the peer is admitted or disconnected.
+ * WebRTC has no event here for each message that arrives, so the bytes of a pending connection are
+ * counted by polling its statistics. That happens `every` 100 ms, and ends after `within`, by which
+ * time the peer is admitted or disconnected.
  */
 const pollMs = { every: 100, within: 20_000 } as const
 /**
- * The longest time for a WebRTC handshake. A socket gets more time, because a separate timeout
- * closes it early if it sends nothing. In a WebRTC handshake, a silent peer cannot be told from a
- * slow one, so this one limit must serve for both.
+ * The longest time for a WebRTC handshake. A TCP socket has two timeouts: a short one for a peer
+ * that sends nothing, and a longer one for a slow handshake. In a WebRTC handshake, a silent peer
+ * cannot be told from a slow one, so this one limit must serve for both.
  */
 const webRtcHandshakeMs = 10_000
 

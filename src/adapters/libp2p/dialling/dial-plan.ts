@@ -8,8 +8,8 @@
  * relay.
  *
  * A peer's *reach* is how well it is connected: not at all, relayed, by WebRTC, or directly
- * (`../reach.ts`). A *circuit* is a connection through a relay. A relay *announces* the peers that
- * are connected to it now.
+ * (`../reach.ts`). A *circuit* is a connection through a relay, which is either a member or a
+ * `dynamesh relay`. Only the latter *announces* the peers that are connected to it now.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { inDialOrder, parseAddress, type ParsedAddress } from '../addresses.ts'
@@ -79,7 +79,7 @@ function isUsable(address: ParsedAddress, peer: PeerId | undefined, context: Dia
 
 /**
  * Ranks an address, lowest first. A circuit to an announced peer leads, because that peer is known
- * to be at the relay, while each of its addresses behind a NAT would time out.
+ * to be at the relay. Its direct addresses may be behind a NAT, where each try would only time out.
  */
 function rank(address: ParsedAddress, context: DialContext): number {
   if (context.isAnnounced?.(address) === true) return -1

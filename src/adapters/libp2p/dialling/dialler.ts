@@ -76,7 +76,9 @@ export interface DiallerDependencies {
   isRendezvous?(relay: PeerId | undefined): boolean
   session(connectionId: string): Session | undefined
   reach(peer: PeerId): Reach
-  /** Called when another process has answered with this peer's own identity. */
+  /**
+   * A notification, despite its name: another process has answered with this peer's own identity.
+   */
   isOurself(refusal: Refusal): void
   /** Adds addresses to join by, redialled indefinitely. */
   join(addresses: readonly string[]): void
@@ -116,8 +118,8 @@ const staggerMs = { poll: 500, longest: 300_000 } as const
  * A server that has just restarted tells each returning client to wait for `waitMs`, to spread out
  * their handshakes. This returns the shorter time that a device with unsent work waits instead.
  * Such a device does not dial at once either. For about four seconds the app's server is busy
- * sending the list of peers to all returning tabs, and a hundred handshakes in that time would
- * stall it.
+ * sending the list of peers to all returning tabs. If a hundred such devices also made their
+ * handshakes in that time, they would stall it.
  */
 const shortenedDelayMs = (waitMs: number): number => Math.min(waitMs, 4000 + waitMs / 3, 14_000)
 
@@ -164,9 +166,11 @@ export class Dialler {
 
   /**
    * Tries the addresses that would give a better connection than `currentReach`, which is how the
-   * peer is reached now. Resolves with the peer that answered, and rejects with the last reason. A
-   * caller that can wait passes the number of its failed attempts as `failures`. One timed-out
-   * address, chosen round-robin, then gets a last try with a long timeout.
+   * peer is reached now. Resolves with the peer that answered, and rejects with the last reason.
+   *
+   * If the caller passes `failures`, the number of its failed attempts so far, the attempt may end
+   * with a long try. That goes to one of the addresses that have timed out, and `failures` picks
+   * another of them each time.
    */
   async dial(
     peer: PeerId | undefined,
@@ -278,8 +282,9 @@ export class Dialler {
   }
 
   /**
-   * The list's addresses, without the peer id in that of the server itself. Behind a balancer, the
-   * WebSocket may end at another server than the one that has served the list.
+   * Returns the list's addresses, with the peer id removed from the front address, so that any
+   * server may answer there. Behind a balancer, the WebSocket may end at another server than the
+   * one that has served the list.
    */
   #acceptingAnyServer({ addresses, webSocket }: PeerList): readonly string[] {
     if (webSocket === undefined) return addresses
@@ -360,6 +365,10 @@ export class Dialler {
       if (this.entrances.has(address)) this.obstacles.set(address, obstacle)
   }
 
+  /**
+   * Sums up the failed dials as one obstacle. Barriers do not apply to an address that leads
+   * through a connected relay, because its dial opens no socket.
+   */
   #obstacleOfDials(addresses: readonly string[], error: unknown): Obstacle {
     if (error instanceof Error && isPersistentError(error)) return refusal(error.message)
     return dialObstacle(
@@ -490,8 +499,8 @@ export class Dialler {
   }
 
   /**
-   * Handles a different peer answering at a `join` address, as after a disk replacement: that peer
-   * is joined instead.
+   * An address to join by may name one peer while another answers there, as after a server's disk
+   * was replaced. This adds the address again without its peer id, so that the new peer is joined.
    */
   #joinReplaced({ text, peer, relay }: ParsedAddress): void {
     const addressWithoutPeer = text.slice(0, text.lastIndexOf('/p2p/'))

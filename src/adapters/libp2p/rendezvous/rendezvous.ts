@@ -2,10 +2,10 @@
  * The peer's side of `dynamesh relay`. It tracks which peers are at the relays, and is a libp2p
  * transport to them.
  *
- * Such a relay is no libp2p peer, so it cannot open a libp2p protocol at this peer. The addresses
- * that lead through it are not published in member records. Each peer derives them from the
- * arrivals that the relay announces, so they are never stale, and a member who is away is not
- * dialled.
+ * Such a relay is not a libp2p peer. It only passes bytes on, and cannot itself open a libp2p
+ * protocol at this peer. The addresses that lead through it are not published in member records.
+ * Each peer derives them from the arrivals that the relay announces, so they are never stale, and a
+ * member who is away is not dialled.
  *
  * Each relay has a `RelayClient`, which keeps a WebSocket to it. A *circuit* is a byte stream to
  * one peer through that socket, which libp2p upgrades to an encrypted connection.
@@ -158,6 +158,7 @@ export class RelayRendezvous implements Rendezvous {
       offersWebRtc: meshOptions.listen.includes('/webrtc'),
       barrier: text => {
         const address = parseAddress(text)
+        // The app itself has named this relay, so `true` lets it have a private address.
         return address && meshOptions.transports.barrier(address, true)
       },
       diagnoseDial: async (text, error) => {

@@ -97,12 +97,15 @@ export class PacedWindow implements LaneWindow {
 
   /** How many of the waiting bytes may be written now: all, whole packets, or none. */
   grant(waitingBytes: number): number {
+    // Less than half a packet is written at once, without a turn.
     if (waitingBytes < packetBytes / 2) return waitingBytes
     const uplink = this.#uplink
     // Without a recent measurement, the lane gets an equal share of the initial window.
     if (uplink.clock.monotonicMs() - this.#measuredMs > restartMs)
       this.#windowBytes =
         Math.floor(firstWindowPackets / Math.max(uplink.busyLanes(), 1)) * packetBytes
+    // A lane with a window of several packets needs no turn, and only tells the uplink that it
+    // writes.
     if (Math.round(this.bytes / packetBytes) > 1) uplink.bypass()
     else if (!uplink.takeTurn(this.#wake)) return 0
     return Math.min(waitingBytes, Math.max(this.#freePackets, 1) * packetBytes)
@@ -155,7 +158,8 @@ export class PacedWindow implements LaneWindow {
     // estimate of the round trip may grow only by a write that had the uplink to itself.
     const roundTripMsMax = Math.max(this.#roundTripMs, write.isAlone ? grownRoundTripMsMax : 0)
     this.#roundTripMs = Math.min(tookMs, roundTripMsMax)
-    // A write that did not fill the window says nothing about the link's capacity.
+    // If the window has not been full since this write, the lane has sent less than it might have.
+    // The measured rate then says nothing about the link's capacity.
     if (this.#blockedMs < write.atMs) return
     this.#measuredMs = nowMs
     const targetMs = this.#roundTripMs + queueMs

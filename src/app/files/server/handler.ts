@@ -67,24 +67,25 @@ export interface FilesHandler<Extra = void> {
    */
   list(group: string, options?: FileListOptions): Promise<FilePage>
   /**
-   * Copies a file to a group. The copy belongs to the same user, whose quota does not refuse it.
-   * Throws `ERR_NOT_FOUND` if the file is not uploaded yet, or is deleted.
+   * Copies a file to a group. The copy belongs to the same user as the original, and is made even
+   * if her quota is used up. Throws `ERR_NOT_FOUND` if the file is not uploaded yet, or is deleted.
    *
    * @example const shown = await handle.copy(photo, 'news')
    */
   copy(file: FileReference, group: string): Promise<FileReference>
   /**
-   * Reads a whole file into memory, as for a mail. Ask `isFileOf` first if a user has stored the
-   * reference. Throws `ERR_NOT_FOUND` if the file is not uploaded yet or is deleted, and
-   * `ERR_VALUE_MALFORMED` if its bytes do not match the reference.
+   * Reads a whole file into memory, as for a mail. A user can store a reference to anybody's file,
+   * so check such a reference with `isFileOf` first. Throws `ERR_NOT_FOUND` if the file is not
+   * uploaded yet or is deleted, and `ERR_VALUE_MALFORMED` if its bytes do not match the reference.
    *
    * @example const attachment = await (await handle.get(photo)).arrayBuffer()
    */
   get(file: FileReference): Promise<Blob>
   /**
-   * Answers a request of your own route with a file, as its URL would, but calls no `login`. So check
-   * who asks, and ask `isFileOf` if a user has stored the reference. It never rejects: a file that is
-   * not uploaded yet gives 404, a deleted file 410, and an encrypted file 400.
+   * Answers a request of your own route with a file, as its URL would, but calls no `login`. So
+   * check yourself who asks. If a user has stored the reference, also check it with `isFileOf`. It
+   * never rejects: a file that is not uploaded yet gives 404, a deleted file 410, and an encrypted
+   * file 400.
    *
    * @example const answer = await handle.serve(new Request('https://app.example/logo'), photo)
    */
@@ -93,6 +94,7 @@ export interface FilesHandler<Extra = void> {
 
 /** What `serveUsers` and `serveTeams` need beside the public calls. */
 export interface InnerFilesHandler extends FilesHandler {
+  /** The paths of a user's files, including those that are half uploaded. */
   filesOf(user: string): Promise<readonly string[]>
   eraseDeleted(user: string): Promise<void>
   /**

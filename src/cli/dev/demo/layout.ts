@@ -46,7 +46,7 @@ export function unwritable(folder: string, error: unknown): StoreError {
   )
 }
 
-/** One server of the demo. The code also calls such a server an *edge*, or a peer. */
+/** One server of the demo. *Server*, *edge* and *peer* all mean the same in this file. */
 export interface EdgePlan {
   readonly name: string
   readonly data: string
@@ -57,8 +57,8 @@ export interface EdgePlan {
 }
 
 /**
- * Plans `count` peers in `folder`: those of the last run as they were, unless a port was taken
- * meanwhile.
+ * Plans `count` servers in `folder`. Each keeps the ports of its last run. It gets new ones if it
+ * has none, or if another program has taken one of them.
  */
 export async function planEdges(folder: string, count: number): Promise<readonly EdgePlan[]> {
   const known = await readLayout(folder)

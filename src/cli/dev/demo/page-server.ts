@@ -1,10 +1,12 @@
 /**
  * The web server of `dynamesh demo` and `dynamesh browse`. It serves the built page. For the demo
- * it adds one small JSON file that tells the page which peers to join, and for `browse` that
- * command's routes. The page's files come from one folder, under a content security policy that
- * lets the page run its own code and connect to peers, and nothing else. The secret is served only
- * on loopback. A page on another device gets it from the demo's link instead, and *proves* it by
- * sending a hash of it. A page that proves the secret may also stop and start the demo's servers.
+ * it also serves `/dynamesh.json`, which tells the page which peers to join. For `dynamesh browse`
+ * it passes the requests below `/browse/` on to that command.
+ *
+ * The page's files come from one folder, under a content security policy that lets the page run its
+ * own code and connect to peers, and nothing else. The secret is served only on loopback. A page on
+ * another device gets it from the demo's link instead, and *proves* it by sending a hash of it. A
+ * page that proves the secret may also stop and start the demo's servers.
  */
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'

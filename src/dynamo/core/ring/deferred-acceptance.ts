@@ -1,12 +1,13 @@
 /**
  * Deferred acceptance (Gale and Shapley 1962): how partitions and peers agree on who owns what.
  *
- * Each partition proposes to the peers in its *walk*, which is its order of preference, nearest
- * first, until it has enough owners. A peer that has more proposals than capacity keeps the nearest
- * partitions and rejects the farthest, which then propose further along their walk. In the end no
- * partition and peer would both rather have each other: a stable matching. It is the same matching
- * in whatever order the proposals are made, which is why the ring is a function of the member set,
- * and why a small change of the members is a small change of the ring.
+ * Each peer has a fixed distance from each partition, which comes from hashing, and both sides
+ * prefer the nearer. A partition's *walk* lists the peers, nearest first. The partition proposes to
+ * them in that order, until it has enough owners. A peer that has more proposals than capacity
+ * keeps the nearest partitions and rejects the farthest, which then propose further along their
+ * walk. In the end no partition and peer would both rather have each other: a stable matching. It
+ * is the same matching in whatever order the proposals are made, which is why the ring is a
+ * function of the member set, and why a small change of the members is a small change of the ring.
  *
  * It does not promise that every partition finds enough owners; `augmenting-path.ts` places the few
  * that do not.
@@ -14,7 +15,10 @@
 import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
 
-/** Who may propose to whom in one round. Owners from earlier rounds stay. */
+/**
+ * The rules of one *round*, which is one matching. The first round allows a partition one owner in
+ * each zone, and each further round allows one more. Owners from earlier rounds stay.
+ */
 export interface Round extends Places {
   /** Whether a peer takes part; one entry per peer. */
   readonly takesPart: readonly boolean[]

@@ -30,8 +30,9 @@ const state = new Int32Array(2)
 
 /**
  * The hash as 8 bytes. With full replication a context can be *long*, with thousands of actors
- * (`long-contexts.ts`). The hash covers only the newest of them. Replicas still get the older
- * actors, which travel with each write and each copy.
+ * (`long-contexts.ts`). The hash covers only the newest of them. A difference in the older actors
+ * goes unnoticed by a comparison. They still reach the replicas, because each write and each copy
+ * carries them.
  *
  * The hash is stored, and peers compare it in each Merkle exchange. So it must not come to cover more:
  * during a rolling upgrade, equal copies would then differ, and be sent again and again.
@@ -83,7 +84,8 @@ function wordOf(text: string, at: number): number {
 }
 
 /**
- * Each round is a permutation of the 64 bits, so records that differ in one number never collide.
+ * Mixes two 32-bit words into `state`. For given words, this is a permutation of the 64 bits, so
+ * records that differ in one number never collide.
  */
 function addWords(first: number, second: number): void {
   const high = mix((state[0] as number) ^ first)

@@ -239,9 +239,10 @@ export class Follower extends Machine<FollowerDependencies> {
   }
 
   /**
-   * True if a server has connected while the browser `owner` was being asked. Just after a start,
-   * a tab's own stale replica is the only owner there is. Its answer is then discarded, and it is
-   * asked again after the server.
+   * True if `owner` is a browser, and a server that comes before it has connected while it was
+   * being asked. Just after a start, a tab reaches no owner but its own stale replica, and asks
+   * that. If a server connects meanwhile, `#askOwners` discards the replica's answer, and asks the
+   * server first.
    */
   #hasServerAppeared(owner: PeerId, asked: ReadonlySet<PeerId>): boolean {
     const { routing } = this.dependencies
@@ -295,6 +296,7 @@ export class Follower extends Machine<FollowerDependencies> {
       if (distant === undefined) return undefined
       dialled.add(distant)
       const untilMs = this.nowMs + followMs.dial
+      // While the dial lasts, the reader is told that it is not current, and follows no owner.
       yield* this.#deliver({ owner: undefined })
       while (
         this.nowMs < untilMs &&
@@ -351,8 +353,9 @@ export class Follower extends Machine<FollowerDependencies> {
   }
 
   /**
-   * Adds a state to the cursor. An unchanged state gets a later date only now and then, so that an
-   * idle reader has no cursor to save.
+   * Adds a state to the cursor. Each state has a date. If the list has not changed, that date is
+   * renewed only after an eighth of the tombstones' grace period. Otherwise each renewal of the
+   * lease would give the reader of a quiet list a new cursor to save.
    */
   #advanceCursor(state: ListState): void {
     const [newest] = this.#cursor
@@ -368,8 +371,9 @@ export class Follower extends Machine<FollowerDependencies> {
     const owners = this.#owners.inOrder().join()
     const servers = this.#owners.connectedServers
     const shouldChooseAgain = (): boolean => {
-      // An owner that may lag is kept only while the owners in reach, and the trust in it, stay
-      // the same.
+      // This owner may lag, and was only the best that could be had. So the choice is made again
+      // when the set of reachable owners changes, or when `#isTrusted` changes its verdict on the
+      // owner.
       if (mayLag && this.#owners.inOrder().join() !== owners) return true
       if (mayLag && this.#isTrusted(answer) !== isCurrent) return true
       // A reader that follows a browser's replica chooses again when a server is back. The server
@@ -467,8 +471,8 @@ function resumesFrom(hash: number | undefined, { state, from }: OwnersPage): boo
 }
 
 /**
- * Merges two live pages. Past the size limits the result has no items, and the reader catches up
- * from the log.
+ * Merges two live pages. If the result would be too large, it has neither items nor a state.
+ * `#listen` then returns, and the follower asks an owner for the changes.
  */
 function mergeLivePages(earlier: LivePage, later: LivePage): LivePage {
   const items = [

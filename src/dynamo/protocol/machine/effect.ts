@@ -37,6 +37,10 @@ export interface Page {
   readonly bytesMax?: number
 }
 
+/**
+ * How a read has ended. It needed `r` replies from `n` replicas, and `replied` has the peers that
+ * answered. The status `quorum` means that the replies were not enough.
+ */
 export interface QuorumOutcome {
   readonly status: 'ok' | 'quorum' | 'overloaded'
   readonly replied: readonly PeerId[]
@@ -112,7 +116,10 @@ export type ProtocolEvent =
   /** A reachable owner goes on refusing the copies that it is owed. */
   | { readonly type: 'hints-refused'; readonly target: PeerId; readonly count: number }
   | { readonly type: 'revoked'; readonly peer: PeerId }
-  /** An operator has ended the tickets that this client was issued up to `atMs`. */
+  /**
+   * This client's tickets that were issued up to `atMs` are no longer accepted, as after an
+   * operator's order. It needs a new one.
+   */
   | { readonly type: 'cut-off'; readonly atMs: number }
   | { readonly type: 'reachability'; readonly peer: PeerId; readonly reachable: boolean }
   /** A reply of this peer is late, so the failure detector checks whether it is alive. */
@@ -209,7 +216,7 @@ export type Effect =
   /** Answer a caller of this peer. */
   | { readonly kind: 'settle'; readonly call: number; readonly outcome: CallOutcome }
   | { readonly kind: 'disconnect'; readonly peer: PeerId }
-  /** Stay connected to these peers. */
+  /** Asks the network to connect to these peers, and to stay connected. */
   | {
       readonly kind: 'want'
       readonly peers: readonly { readonly peer: PeerId; readonly addresses: readonly string[] }[]

@@ -19,8 +19,9 @@ export function* wait<Value = void>(
 }
 
 /**
- * Runs a task up to its first wait. Once `isStopped`, it does not go on after a wait; only its
- * `finally` blocks run.
+ * Starts a task, and returns at its first wait that does not end at once. `done` gets the result.
+ * Once `isStopped` returns true, the task is not resumed any more, and only its `finally` blocks
+ * run.
  */
 export function spawn<Result>(
   task: Task<Result>,

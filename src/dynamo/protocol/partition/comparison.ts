@@ -37,7 +37,10 @@ import type { Witness } from '../machine/witness.ts'
 /** Time for the other peer to reply, beside the round trip. */
 const replyTimeoutMs = 2000
 
-/** Copies below a prefix that are missing or different at the other peer. */
+/**
+ * One finding: the other peer lacks all copies below this prefix, or the prefix names a single copy
+ * that the other peer lacks or holds in another version.
+ */
 export interface Difference extends SummedPrefix {
   /** True for a single copy of which the other peer holds another version. */
   readonly isVersion: boolean
@@ -57,7 +60,10 @@ export interface ComparisonDependencies {
   /** The log of protocol violations by other peers. */
   readonly witness: Witness
   readonly index: KeyIndex
-  /** `told` describes this peer's data, so that a new full replica can track its first download. */
+  /**
+   * `told` is what a full replica says of its data in each request, such as its number of keys. A
+   * new full replica tracks its first download by it.
+   */
   readonly firstSync: { readonly told: SyncSource | undefined }
   readonly detector: Pick<FailureDetector, 'times'>
 }
@@ -92,6 +98,7 @@ export class Comparisons extends Machine<ComparisonDependencies> {
    */
   *compare(peer: PeerId, prefixes: readonly Prefix[]): Task<Compared> {
     const { index, routing } = this.dependencies
+    // The shared partitions are listed only for a comparison that begins at the root (depth 0).
     const trie = new SharedTrie(
       index.trie,
       prefixes.some(({ depth }) => depth === 0) ? sharedPartitions(routing, peer) : []

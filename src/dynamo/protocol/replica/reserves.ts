@@ -5,9 +5,10 @@
  * they store more.
  *
  * Most of each limit is first come, first served. The last sixteenth is a *reserve* for new writes.
- * One peer may hold at most half of the reserve, and never more of it than is still free. Say that
- * the limit is 1,600 keys, of which 100 are the reserve, and Ada floods this replica. She is
- * stopped at 1,550, and the last 50 are left for the writes of Ben and the others.
+ * One peer may hold at most half of the reserve. It also stops once it would hold more of the
+ * reserve than was still free, so that something is left for the next peer. Say that the limit is
+ * 1,600 keys, of which 100 are the reserve, and Ada floods this replica. She is stopped at 1,550,
+ * and the last 50 are left for the writes of Ben and the others.
  *
  * Records that arrive by handoff get none of the reserve. Otherwise Ben, who is honest, would use
  * up his share by passing on Ada's flood. A refused record stays with its sender.
@@ -94,6 +95,7 @@ export class Reserves extends Machine<ReservesDependencies> {
   take({ peer, as }: Source, key: Uint8Array, { kind, name, used, more, max }: Demand): boolean {
     const reserve = Math.floor(max * reservedShare)
     if (more <= 0 || used + more <= max - reserve) return true
+    // A new write that comes from this peer itself is bound only by the limit, and has no share.
     if (peer === this.dependencies.self && as !== 'handoff') return used + more <= max
     const usageKey = [kind, peer, name].join()
     // The peer's use of the reserve counts only up to what is in use of the reserve now. So space

@@ -37,6 +37,7 @@ export function deletedAtMs(record: StoredRecord): number | undefined {
   return times.includes(0) ? 0 : Math.max(...times)
 }
 
+/** Makes the key of an index row. With `prefixes.expiry`, it is the row of a value that expires. */
 export function tombstoneKey(
   atMs: number,
   key: Uint8Array,
@@ -47,7 +48,7 @@ export function tombstoneKey(
   return concatBytes(prefix, time, key)
 }
 
-/** The row of an undated delete that ages from `sinceMs`. */
+/** Returns the write that notes `sinceMs`, from when its age counts, in an undated delete's row. */
 export function countedFrom(storageKey: Uint8Array, sinceMs: number): BatchOperation {
   return { type: 'put', key: storageKey, value: encodeNumber(sinceMs) }
 }

@@ -25,6 +25,7 @@ export interface ChoiceDependencies extends RequestDependencies {
       }
     | undefined
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
+  /** The puts of this peer's callers that are under way. More than one means concurrent puts. */
   readonly puts: { readonly size: number }
   /** Only a peer that is not durable has one. */
   readonly affinity: Affinity | undefined
@@ -53,7 +54,7 @@ export function chooseCoordinator(
 /**
  * Returns the coordinator without regard to measured latencies. If this peer's copies may be stale
  * after a long absence (`isClosed`), it prefers any other coordinator. If its disk hangs
- * (`isStalled`), it prefers any other that is as durable.
+ * (`isStalled`), it also prefers another, but a durable peer gives way only to a durable one.
  *
  * A put that is not `sloppy` may be coordinated only by an owner, and never by a fallback. That is
  * the argument `!sloppy` of `nextCoordinator`.

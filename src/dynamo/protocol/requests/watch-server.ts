@@ -1,9 +1,10 @@
 /**
  * The owner's side of a watch, by long polling (`watch-requests.ts` is the watcher's). A watcher's
  * `fetch` takes or renews a lease, and names the last version that the watcher knows. The lease
- * gets a new version with each change of the watched key or list. While the two differ, the owner
- * sends a notification, which has no data, and the watcher reads again. A new lease has a new
- * version, so a watcher whose lease was lost reads again too.
+ * gets a new version with each change of the watched key or list. While the lease's version differs
+ * from the one that the watcher has named, the owner sends a notification, which has no data, and
+ * the watcher reads again. A new lease has a new version, so a watcher whose lease was lost reads
+ * again too.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'

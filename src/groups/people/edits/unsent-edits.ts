@@ -8,8 +8,9 @@
  * Accepting skips the edits that the group has already, so in doubt an edit is listed.
  *
  * If Cy is invited again or becomes a viewer, her device starts with an empty storage. Before it
- * deletes the old one, it *sets the edits aside*: it copies them into its record of the group. They
- * stay there until the group has them, or she discards them.
+ * deletes the old one, it *sets the edits aside*: it copies them into its *group record*
+ * (`KnownGroup`), which the device keeps outside the peer's storage. They stay there until the
+ * group has them, or she discards them.
  */
 import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -99,8 +100,8 @@ async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promi
 
 /**
  * Sets the edits of an old storage aside. It freezes the storage against further writes, copies its
- * unsent edits into the group's record, and only then deletes it. After a crash the steps are
- * repeated, and add no edit twice. `open` starts a peer on that storage.
+ * unsent edits into the group record, and only then deletes the storage. After a crash the steps
+ * are repeated, and add no edit twice. `open` starts a peer on that storage.
  */
 export async function setStorageAside(
   host: PeopleHost,
@@ -112,10 +113,13 @@ export async function setStorageAside(
     [startsFrozen]: true,
     [formerLinks]: [storage, ...links].map(({ cluster, secret }) => ({ cluster, secret }))
   }
+  // The storage is named after the link `storage`. `links` are those under which a peer may have
+  // run on it, newest first, and it is opened under the newest.
   const old = await open(links[0] ?? storage, storage, options as Partial<PeerOptions>)
   try {
     // The group's current invite tells why the storage is set aside. If it is read-only, Cy is a
-    // viewer, and the edits that she has uploaded in good time count as being in the group.
+    // viewer, and the edits that she has uploaded well before the link changed count as being in
+    // the group.
     //
     // Otherwise Cy is back after a removal, and an upload proves nothing. Ada may have changed the
     // link with `force`, which skips reading the mailbox that Cy uploaded to. Or a thief who has
@@ -210,7 +214,7 @@ function fieldsOf(
   }
 }
 
-/** Adds the edits that the record neither has nor has discarded, and sorts all by their times. */
+/** Adds edits to the group record, except duplicates and discarded ones, and sorts all by time. */
 function withEdits(group: KnownGroup, more: readonly StoredEdit[]): KnownGroup {
   const { setAsideEdits = [], discardedEdits = [] } = group
   const byId = new Map([...setAsideEdits, ...more].map(edit => [editIdOf(edit), edit]))

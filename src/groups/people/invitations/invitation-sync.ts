@@ -110,8 +110,9 @@ export async function syncRegister(
 }
 
 /**
- * Syncs the registers, and records their outcomes in the roster. `'open'` skips the invitations
- * that have ended. Resolves to true if a guest waits for a role that only a new link can give her.
+ * Syncs the registers, and records their outcomes in the roster. `'open'` syncs only the open
+ * invitations. `'all'` also syncs those that have ended, until the time of their expiry. Resolves
+ * to true if a guest waits for a role that only a new link can give her.
  */
 export async function syncInvitations(
   host: PeopleHost,
@@ -175,7 +176,10 @@ function guestOf({ invitation: { role, name }, guest }: Outcome): ListedPerson |
   return guest === undefined ? undefined : { id: guest, role, name }
 }
 
-/** True for a key that somebody has replaced by locking out a lost device. */
+/**
+ * A person's id is a public key, which she replaces when she locks out a lost device. This is true
+ * for such a replaced id.
+ */
 function isFormerId(id: string, people: readonly ListedPerson[]): boolean {
   return people.some(({ formerIds = [] }) => formerIds.includes(id))
 }
@@ -254,12 +258,14 @@ function withGuest(
   const isDecisionAboutHer = !decided.people.includes(before)
   if (planned === undefined || isDecisionAboutHer) return people
   const role = roleRanks[guest.role] > roleRanks[planned.role] ? guest.role : planned.role
-  // A person can have several keys, each of which is an id, and this chooses the one to list. A
-  // guest whom the roster lists already keeps that id. But Ben, who was removed and is invited
-  // again, gets the key of his claim, and not an older key. With an older key, his laptop could
-  // unseal the new link by itself, and would send its edits from after the removal. This way the
-  // laptop gets the link only through his *keyring*, the document that his devices share, which
-  // also tells it to hold those edits back.
+  // A person can have several keys, each of which is an id of hers, and `mainId` is the one by
+  // which the group knows her. If the roster lists her already, she keeps that id. Otherwise she is
+  // listed under the key with which she has claimed the invitation.
+  //
+  // Say that Ben was removed, went on editing on his laptop, and is invited again. If his old key
+  // were listed, the laptop could unseal the new link by itself, and would send those edits. As it
+  // is, the laptop gets the link only from his *keyring*, the document that his devices share. The
+  // keyring also tells it to hold those edits back.
   const id = peopleIn(rosterOf(group)).includes(mainId) ? mainId : guest.id
   const listed = { ...planned, id, role, name: planned.name ?? guest.name }
   return people.map(each => (each === planned ? listed : each))

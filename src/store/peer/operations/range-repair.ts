@@ -105,8 +105,8 @@ class RangeRepair {
   /**
    * Asks the donor to repair the recipient, until no partition is left. In each reply, `later`
    * lists the partitions that are not finished and must be asked about again, and `hints` counts
-   * what the donor has yet to deliver to the recipient. A reply is *stalled* if it has sent no
-   * copy, and neither of the two has shrunk.
+   * what the donor has yet to deliver to the recipient. A reply is *stalled* if the donor has sent
+   * no copy, and neither `later` nor `hints` has shrunk.
    */
   async *#repairPair(
     donor: PeerId,

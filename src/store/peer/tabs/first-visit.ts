@@ -59,7 +59,8 @@ export class FirstVisit {
   /**
    * Returns what this visit has made and downloaded, for the peer that is starting. It also ends a
    * download that is still running. The peer goes on with that download, and stores each segment as
-   * it arrives, so that short visits on a slow network add up.
+   * it arrives. So if Ada's network is slow and she leaves early, her next visit needs only the
+   * rest.
    */
   handOver(cluster: string = this.#cluster): Handover {
     this.#handedOver.abort()
@@ -81,6 +82,8 @@ export class FirstVisit {
     const { signal } = this.#handedOver
     const { port, cipher, isSigned } = await tools.openMailbox()
     const [names = [], run] = await Promise.all([
+      // This device knows only the empty listing. `list` gives `undefined` if the mailbox still has
+      // that.
       port.list(listingDigest([]), signal),
       tools
         .peerIdOf(this.#identity.seed)

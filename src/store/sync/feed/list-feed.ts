@@ -46,7 +46,7 @@ const beforeReset: Position = { cursor: [], last: undefined }
 /** Counts the feeds of this process, so that each has its own name in the map of watchers. */
 let feeds = 0
 
-/** `list` is the name of the list, as in `CheckedRange.list`. */
+/** Opens the feed of a list. `list` is the bytes of its name, and not the prefix of its keys. */
 export function followList(
   peer: FollowingPeer,
   list: Uint8Array,

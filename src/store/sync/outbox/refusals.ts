@@ -91,8 +91,10 @@ export function refusedEntry({ at }: Entries, id: string): OutboxEntry | undefin
 }
 
 /**
- * The forwarding address of a move is no write of the app's, so it is left out unless it needs a
- * decision. The move's delete waits for it, and keeps the list from being empty.
+ * Lists the unsent writes for the app. When the app moves an entry to another list, the library
+ * also writes a *forwarding address*, which says where the entry went. That write is left out,
+ * unless it was refused, so that the app must retry or discard it. The result is never empty while
+ * an address is unsent, because the delete of the moved entry waits for the address, and is listed.
  */
 export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
   return entries
