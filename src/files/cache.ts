@@ -20,7 +20,9 @@ const partRetentionMs = 7 * 86_400_000
 
 const isCached = (row: Row): boolean => row.isSent && !row.isKept && row.kind === undefined
 
-/** True for a row that a full disk may take: a cached file, or a part of a download. */
+/**
+ * True for a row that may be evicted when the disk is full: a cached file, or a download's part.
+ */
 export const isEvictable = (row: Row): boolean => isCached(row) || row.kind === 'part'
 
 export class Cache {

@@ -78,7 +78,10 @@ export class Deletions {
     })
   }
 
-  /** Revalidates one file in the background. */
+  /**
+   * Revalidates one file in the background. It skips a file whose latest change on this device is
+   * unsent, since the server does not know of that change yet.
+   */
   check(path: string): void {
     const { rows, lostGrants, closed } = this.#dependencies
     if (lostGrants === undefined) return

@@ -24,13 +24,16 @@ const ERRNO_BY_TEXT: readonly (readonly [text: string, errno: string])[] = [
   ['being used by another process', 'EBUSY']
 ]
 
-/** Error numbers that mean that no space is left. */
+/** The errno names that mean that no space is left. */
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
 
 /** Actions that begin by taking the folder's lock. */
 const OPENING: ReadonlySet<string> = new Set(['open', 'repair'])
 
-/** The typed error for `error`, met while doing `action` on the storage in `folder`. */
+/**
+ * The typed error for `error`, met while doing `action` on the storage in `folder`. `outcome` says
+ * whether a failed write may have been stored all the same.
+ */
 export function filesystemError(
   error: unknown,
   action: string,

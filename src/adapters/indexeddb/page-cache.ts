@@ -7,8 +7,9 @@
  * A write does not invalidate a cached page, because it goes to the write-ahead log, and readers
  * look there first. Say that a cached page has `a = 1`, and a commit logs `a = 2`. Readers get 2
  * from the log. Only when a *checkpoint* moves `a` from the log into the pages on the disk would
- * they get the stale 1, so the checkpoint calls `outdate`. How the pages on the disk are split
- * meanwhile does not matter.
+ * they get the stale 1, so the checkpoint calls `outdate`. A cached page stands for a range of
+ * keys, and not for one record on the disk. So it stays valid even if the same rows are divided
+ * into other pages there.
  *
  * A `text` is a row's key as a string (`toMapKey`), which compares in the same order as its bytes.
  */

@@ -82,8 +82,8 @@ async function relayAndWebRtcTransports(
 }
 
 /**
- * WebRTC needs a native module that does not exist for every platform; a peer without it still has
- * the others.
+ * Loads the WebRTC transports. They need a native module that does not exist for every platform.
+ * Without that module this returns none, and the peer still has TCP, WebSockets and relays.
  */
 async function loadWebRtc(
   { logger, iceServers, seed }: TransportOptions,

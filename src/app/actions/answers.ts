@@ -89,8 +89,8 @@ export class Answers {
     this.#wantedIds = new Set([...ids, ...Array.from(this.#waiters, ({ id }) => id)])
     for (const id of this.#arrived.keys()) if (!this.#wantedIds.has(id)) this.#arrived.delete(id)
     for (const id of this.#visibleIds) if (!this.#wantedIds.has(id)) this.#visibleIds.delete(id)
-    // Ids sort by time, so a watch from the lowest id leaves out the many answers of the last
-    // weeks.
+    // Ids sort by time. So a watch that starts at the lowest missing id does not load the many
+    // answers to this device's older actions.
     const [from] = this.#missingIds(actions).toSorted()
     const oldWatch = this.#watch
     if (from === oldWatch?.from || this.#dependencies.signal.aborted) return
@@ -109,9 +109,10 @@ export class Answers {
   /** The ids of the wanted answers that have not arrived, or that must be watched again. */
   #missingIds(actions: readonly StoredAction[]): string[] {
     const missing = [...this.#wantedIds].filter(id => !this.#arrived.has(id))
-    // A `stub` is an answered action whose input a back end has taken out of the device's queue
-    // (`inbox-value.ts`). For a refused action, it puts that input into the answer, as `moved`. So
-    // an answer that arrived without `moved` must be watched again.
+    // Once an action is answered, a back end may take its input out of the device's queue, which
+    // leaves a `stub` there (`inbox-value.ts`). If the action was refused, the back end adds the
+    // input to the answer, as `moved`. So a stub's refusal that has arrived without `moved` is
+    // outdated, and must be watched again.
     for (const { id, stub } of actions) {
       const answer = stub && this.#arrived.get(id)
       if (answer?.refusal !== undefined && answer.moved === undefined) missing.push(id)

@@ -7,7 +7,7 @@
  *
  * During a deploy, this back end may meet an event that was written with a newer model, for example
  * with a field that this model lacks. The methods then throw, so `worker.ts` tries the event again
- * until the newer model has arrived.
+ * until the newer model has arrived, for up to `waitMsMax`.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { hookDepthMax } from '../../dynamo/core/limits.ts'
@@ -129,10 +129,16 @@ export class Changes {
     const event = decodeEvent(chunks)
     const collection = model?.collections.get(nameOf(item))
 
-    // A throw makes the event wait. After `waitMsMax`, an event that cannot be decoded is dropped,
-    // and one that merely has a field or version unknown to this model is decoded as far as the
-    // model goes. `isUndeclared` says that the app has dropped the unknown field, so that no deploy
-    // will bring it, and the event does not wait.
+    // A throw makes the worker try the event again later, which is allowed for `waitMsMax`. There
+    // are two reasons to wait:
+    //
+    // - The event cannot be decoded, because its collection or one of its chunks is missing. When
+    //   the time is up, the event is dropped.
+    // - The event has a field, a version or a value that this model does not know. When the time is
+    //   up, it is decoded as far as the model goes.
+    //
+    // An event with `isUndeclared` does not wait for its unknown field. The app has dropped that
+    // field, so no deploy will bring it.
     const mayWait = environment.wallMs() - event.at <= waitMsMax
     const lacksChunk = chunks.length <= keys.length
     if (collection?.options === undefined || lacksChunk) {

@@ -8,9 +8,9 @@
  * grants for that prefix.
  *
  * The server that validates a write sees only the writer's grants. So some grants have a *label*, a
- * text that tells it who holds them. The grant for her own list of teams has the model's revision
- * and her name, as in `3/ada`. The grant for a team's list of members has her role, or both roles
- * as `own/shown` while they differ (see `HeldRoles`).
+ * text that tells the server who the writer is. The grant for her own list of teams has the model's
+ * revision and her name, as in `3/ada`. The grant for a team's list of members has her role, or
+ * both roles as `own/shown` while they differ (see `HeldRoles`).
  */
 import { grantsMax } from '../../dynamo/core/limits.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
@@ -48,7 +48,8 @@ export type HeldRoles = readonly [team: string, own: string, shown: string]
 
 /**
  * Returns the grants for the user's own list of teams, for the public and private collections, and
- * for each of her teams. Without a `generation`, she gets none for creating teams.
+ * for each of her teams. Without a `generation`, she gets none for creating teams. With
+ * `isForFiles`, the grants say which files she may read and write, instead of which entries.
  */
 export function grantsFor(
   rules: CheckedRules,
@@ -84,10 +85,10 @@ export function grantsFor(
   }))
   const mayFound = rules.roles.size > 0 && rules.space?.foundedMax !== 0
   if (generation !== undefined && mayFound) {
-    // The ids of the teams that she creates have the form `HASH GENERATION:RANDOM`, without the
-    // space. `generationPrefix` gives the part up to and including the colon, and `listOf` escapes
-    // that colon with a backslash. `slice` cuts off the colon, so the grant ends with the
-    // backslash, and covers each team of the generation.
+    // The ids of the teams that she creates consist of the hash of her name, her generation, a
+    // colon and random digits. `generationPrefix` gives the part up to and including the colon, and
+    // `listOf` escapes that colon with a backslash. `slice` cuts off the colon, so the grant ends
+    // with the backslash, and covers each team of the generation.
     const prefixOf = (name: string): string =>
       listOf(name, generationPrefix(user, generation)).slice(0, -1)
     scopes.unshift({ prefixOf, own: founderRole, shown: founderRole })

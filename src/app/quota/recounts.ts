@@ -99,6 +99,7 @@ export class Recounts {
     try {
       await this.#count(name, scope)
     } catch (error) {
+      // The scope was taken off the list above, so the recount is requested again, of all parts.
       this.request(name, { entries: true, files: true })
       throw error
     }

@@ -74,9 +74,9 @@ function baseOfEdits<Value>(
           from: boundBytes(initial.from),
           to: boundBytes(initial.to),
           reverse: initial.reverse,
-          // The screen's own live query later starts from the rows of this one, so this one must
-          // not have fewer rows than are on the screen. Those are the rendered rows (`writes` has
-          // one item for each), and at most one more for each queued edit.
+          // The live query that draws the screen will start from the rows that this query holds. So
+          // the limit must cover all rows on the screen: the rendered rows (`writes` has one item
+          // for each), and at most one more for each queued edit.
           limit: initial.writes.length + waitingMax
         })
   bases.set(initial, { peer: collection.peer, live })

@@ -42,7 +42,11 @@ export const peerListHeaders: Readonly<Record<string, string>> = {
   'content-type': 'application/json',
   'access-control-allow-origin': '*'
 }
-/** How long the list of peers tells devices that a WebSocket has come without its upgrade. */
+/**
+ * A proxy that drops the `Upgrade` header turns a device's request for a WebSocket into a plain
+ * request. For this long after such a request, the list of peers tells devices of that fault
+ * (`missesUpgrades`).
+ */
 const missedUpgradeMs = 60_000
 
 const notReady =

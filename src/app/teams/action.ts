@@ -55,6 +55,7 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
           : refuse(reasonOf(outcome.refusal))
       },
       async apply({ team, users }, { user, update }) {
+        // `users` are those whom the change names, such as the member who is removed.
         await memberships.settle(team, users)
         // The sender's page should have the changed rows by the time its call resolves. Before a
         // page shows an action's answer, it reads each entry that the action has passed to

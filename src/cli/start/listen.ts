@@ -71,8 +71,8 @@ export async function isPortFree(host: string, port: number): Promise<boolean> {
 const lastingPorts = { first: 20_000, count: 12_000 } as const
 
 /**
- * `count` different ports of `host` that are free, and will be as long as no other program listens
- * there.
+ * Finds `count` different ports of `host` that are free. No outgoing connection will take them, so
+ * they stay free unless another program listens there.
  */
 export async function freePorts(host: string, count: number): Promise<readonly number[]> {
   const ports: number[] = []

@@ -88,6 +88,7 @@ export const importFlags: Flags = {
 }
 
 export function fileChoicesOf(invocation: Invocation): FileChoices {
+  // The flag takes the character itself, such as `;`, or its name, such as `semicolon`.
   const typed = invocation.text('separator')
   const names = Object.keys(separators) as (keyof typeof separators)[]
   const separator =

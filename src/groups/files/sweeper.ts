@@ -10,7 +10,8 @@
  * albums have the needed files of the earlier ones.
  *
  * A sweep runs only while this device has read the whole *mailbox*, the group's log of entries at a
- * relay. Otherwise it could give up a photo whose entry it has not fetched yet.
+ * relay. Otherwise the device could miss the entry that refers to a photo, and tell the relay that
+ * the photo is not needed.
  */
 import type { FileInternals } from '../../files/files.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -100,7 +101,10 @@ export class Sweeper {
   readonly #mutex = new Mutex()
   #isTakeoverPending: boolean
   #hasChanged = true
-  /** Albums of earlier links, which later sweeps ask for missing files even after the takeover. */
+  /**
+   * The albums of earlier links that `carryFrom` has picked. Sweeps fetch missing files from them
+   * even after the takeover has ended.
+   */
   #formerAlbums: readonly RelayAlbum[] = []
   /** Why the last sweep has left files at another link or relay. */
   #carryProblem: string | undefined
@@ -161,8 +165,9 @@ export class Sweeper {
   }
 
   /**
-   * Sweeps once, if this device has all entries of the mailbox. It never rejects. Resolves to the
-   * problem, if files have yet to follow the group to a link or to a relay.
+   * Sweeps once, if this device has all entries of the mailbox. It never rejects. Resolves to a
+   * message if some files have not yet reached the albums of the group's current link at all its
+   * relays.
    */
   sweep(signal: AbortSignal): Promise<string | undefined> {
     return this.#mutex.run(async () => {
@@ -193,7 +198,10 @@ export class Sweeper {
     })
   }
 
-  /** Sweeps the albums at all relays, and ends a pending takeover if nothing has failed. */
+  /**
+   * Sweeps the albums at all relays, and ends a pending takeover if nothing has failed.
+   * `trustsNeeded` is true for `freeUnneeded`, and false for an ordinary sweep.
+   */
   async #sweep(trustsNeeded: boolean, signal: AbortSignal): Promise<void> {
     const { invite, earlierLinks, internals, onTakenOver, onCarried } = this.#dependencies
     const results = await Promise.allSettled(

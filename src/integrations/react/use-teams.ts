@@ -89,6 +89,8 @@ export function useTeams<Rules extends AppRules>(
   )
   const state = useLive<TeamsState>(teams?.live(), placeholder)
   const { found, join, can } = teams ?? placeholder
+  // The rendered teams stay on the screen until the session knows the user's teams, or has at least
+  // one of them.
   const hasLiveTeams = state.isKnown || state.teams.length > 0
   const shown = placeholder.isKnown && !hasLiveTeams ? placeholder : state
   const collections = teams && { mine: teams.mine, everyone: teams.everyone }
@@ -117,8 +119,9 @@ export function useSpace(owner: { space(): Live<SpaceState> } | undefined): Spac
 }
 
 /**
- * The state to show until the session knows its teams: those that the server has rendered. Their
- * calls work as soon as the session is open.
+ * The state to show until the session knows its teams: those that the server has rendered. The
+ * calls of each such team work as soon as the session is open (`opened`). The `found` and `join`
+ * here always reject, and `useTeams` uses them only while there is no session.
  */
 function beforeKnown(
   rules: AppRules,

@@ -14,10 +14,18 @@
  * 3. A larger document is saved whole only when Ada is back, and finds that the log has lost text.
  *    If she has closed it by then, her edit is *stranded*, and she is told when she opens it.
  *
- * The `reader` follows the stored key and log, and is *current* while it has what the owners have.
- * The `saver` writes to the log, and the `manifest` to the key. The document is *listed* while the
- * key says that this `Doc`'s records count. `progress` has the sync state of the writes, and
- * `isPeerToPeer` says that the cluster is a group of browsers without a server.
+ * A *record* is one update in the log, and is stored as one or more *items* of a list. Each record
+ * is tagged with an *edition*, a random number that tells this document from an earlier one under
+ * the same key. The manifest lists the editions whose records are valid, and this `Doc` is *listed*
+ * while its edition is among them.
+ *
+ * This class directs four components:
+ *
+ * - `reader` follows the stored key and log. It is *current* while it has what the owners have.
+ * - `saver` writes to the log.
+ * - `manifest` writes to the key.
+ * - `progress` has the sync state of those writes. Its `isPeerToPeer` says that the cluster is a
+ *   group of browsers without a server.
  */
 import { encodeStateAsUpdate } from 'yjs'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
@@ -33,8 +41,8 @@ import type { Saver } from './saver.ts'
 import { isUpdate } from './updates.ts'
 
 /**
- * The largest document that is saved whole as a precaution. A larger one is not sent again at each
- * short outage, only because it might have been deleted.
+ * The largest document that is saved whole as a precaution. Sending a larger one again at each
+ * short outage would cost too much.
  */
 const wholeBytesMax = 128 * 1024
 
@@ -123,9 +131,9 @@ export class Edits {
   /**
    * Called when the app stops syncing this `Doc`, as when its editor closes. After that, nothing
    * could save the `Doc` whole if a delete arrived, so edits that no server has yet are protected
-   * now. If the reader is not current, a delete may have happened unseen, and the edits get the
-   * full protection. If it is current and the document is still listed, the owners have no delete
-   * so far, and only the key is renewed.
+   * now. If the reader is not current, a delete may have happened unseen, so the key is renewed and
+   * a small document is saved whole. If it is current and the document is still listed, the owners
+   * have no delete so far, and only the key is renewed.
    */
   closing(): void {
     const { reader, saver, manifest, progress } = this.#components
@@ -219,6 +227,8 @@ export class Edits {
    * for a compaction. An overwrite is atomic, unlike a put and a delete.
    */
   #earlierCopy(): RangeEntry | undefined {
+    // Each visit writes under a new random `writer`, so another `writer` on this device means
+    // another visit. Only a record with a single part can be replaced by one write.
     const { edition, writer } = this.#dependencies.items
     return this.#components.reader.records
       .filter(({ name }) => name?.edition === edition && name.writer !== writer && name.parts === 1)

@@ -2,16 +2,18 @@
  * One *album*, which holds a group's encrypted files at a relay. The HTTP routes call this class,
  * on Node.js and on Cloudflare. A mutex runs its changes one at a time, and a call that is refused
  * rejects. `README.md` has the rules.
- * - The album's *record* lists its files and its unfinished uploads (`record.ts`).
+ * - The album's *record* lists its files and its unfinished uploads (`record.ts`). A file counts as
+ *   *listed* while members can download it. A *stamp* is a unique name for something stored in the
+ *   bucket, such as one version of the record, or the bytes of one file.
  * - A *statement* is a member's signed list of the files that her group needs. Any other file is
  *   *marked*, and is deleted after a grace period. A statement may also *erase* the album: its link
  *   was replaced, so it needs no file.
  * - A group with a new link gets a new album, which *borrows* the files of the old one instead of
  *   copying them. The album that stores a file's bytes is that file's *home* (`sharing.ts`).
  *
- * An album has the same id as its group's mailbox, and lives only as long as that does. The
- * `AlbumHost` is the runtime's side: the *bucket* that stores the objects, and the *ledger* that
- * keeps the quotas of all albums.
+ * An album has the same id as its group's mailbox, and expires some days after that mailbox is
+ * gone. The `AlbumHost` is the runtime's side: the *bucket* that stores the objects, and the
+ * *ledger* that keeps the quotas of all albums.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
@@ -131,6 +133,8 @@ export class Album implements Neighbour {
         statement: { stamp: fence.nextStamp(), bytes: body.length },
         orphanedMs: undefined
       }
+      // A statement takes space itself, but it is how a group at a full relay deletes files. So it
+      // may exceed the quotas by a small reserve.
       await this.#stored.commit(record, { writer: payerOf(address), usesReserve: true }, body)
       return answerTo(needed, record, loans)
     })

@@ -77,8 +77,9 @@ export class MovedReadChecks {
   }
 
   /**
-   * True if the peer knew the cluster's members at `atMs`. For a peer that has never reported
-   * `members-known`, it is enough that the peer is up.
+   * True if the peer knew the cluster's members at `atMs`. A peer reports `members-known` only
+   * after it has exchanged views with another member, which a peer that founds a cluster alone has
+   * not. So without such a report, it is enough that the peer is up.
    */
   #knowsOthers(peer: PeerId, atMs: number): boolean {
     const knownAtMs = this.#membersKnownAtMs.get(peer)

@@ -4,9 +4,9 @@
  *
  * The *reader* is the peer that coordinates a get. It sends `fetch` to the owners, and this class
  * records what each has replied. After the get, an owner whose replies lack a returned sibling is
- * *stale*, and the reader must send it a repair within `replyWaitMs`. Repairs based on replies that
- * arrive after the answer are not checked. `got` and `#checkRepair` also skip the reads that may
- * owe no repair, such as one followed by a ring change.
+ * *stale*, and the reader must send it a repair within `replyWaitMs`. An owner that replies only
+ * after the get has answered its caller is not checked. `got` and `#checkRepair` also skip the
+ * reads that may owe no repair, such as one followed by a ring change.
  *
  * Each map's key is a text, such as `READER OWNER KEY`, with spaces between its parts.
  */

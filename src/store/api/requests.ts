@@ -35,7 +35,7 @@ export interface GetOptions extends RequestOptions {
   /**
    * Replies to wait for, 1..N. An explicit 2 or more fails with `ERR_READ_QUORUM` if it is not met.
    * With 1 or the default, the read falls back to this peer's local copy when the owners are
-   * unreachable. With 1 it often misses what another peer wrote in the last 25 ms.
+   * unreachable. A read with `r: 1` often misses what another peer wrote in the last 25 ms.
    * @default the peer's `r`
    */
   readonly r?: number | undefined
@@ -95,10 +95,12 @@ export interface WriteOptions extends RequestOptions {
 export interface PutOptions extends WriteOptions {
   /**
    * When the value is deleted, in milliseconds since 1970, by the clocks of most servers.
-   * `Infinity` for never. A collection's `put` over an entry that expires fails with `ERR_OPTIONS`
-   * without this option, and `details.expiresAt` is the entry's time. A plain `peer.put` replaces
-   * the value with its expiry. An `update` after the time finds no value, and begins a new one
-   * without an expiry.
+   * `Infinity` for never.
+   *
+   * A collection's `put` over an entry that expires needs this option. Without it, the call fails
+   * with `ERR_OPTIONS`, and `details.expiresAt` is the entry's time. A plain `peer.put` replaces
+   * both the old value and its expiry. An `update` after the time finds no value, and begins a new
+   * one without an expiry.
    * @default never for a `put`; an `update` keeps the expiry that it reads
    */
   readonly expiresAt?: number | undefined
@@ -131,7 +133,7 @@ export interface SiblingInfo {
   readonly text: string | undefined
   /** Peer whose caller wrote it, when it is still known as a member. */
   readonly writer: string | undefined
-  /** Storage incarnation of the writer. */
+  /** Identifies the writer's storage. It changes when that storage is emptied or rolled back. */
   readonly writerReplica: string
   /** When it was written by the coordinator's clock: milliseconds since 1970. For display only. */
   readonly wallTimeMs: number
@@ -141,7 +143,10 @@ export interface SiblingInfo {
   readonly expiresAt: number | undefined
   /** True for the delete with which `moveEntry` has taken an entry away. */
   readonly isMove?: true
-  /** True for an edit of a codec's value that has missed such a move, and has yet to follow it. */
+  /**
+   * True for an edit that was made concurrently with such a move, in a collection with a codec. The
+   * edit is still at the entry's old place, and has yet to be forwarded to the new one.
+   */
   readonly hasMissedMove?: true
   /**
    * The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own
@@ -232,8 +237,8 @@ export interface PutResult {
   /** Peer that coordinated the write. */
   readonly coordinator: string
   /**
-   * Identifies this write: see the option `requestId`. It differs from an id that you have chosen,
-   * so recognise your write in `siblings` by this one.
+   * Identifies this write: see the option `requestId`. If you have made an id yourself, this one is
+   * derived from it, and differs. To find your write in `siblings`, use this one.
    */
   readonly requestId: string
   /** The write event, `actor:counter`. */

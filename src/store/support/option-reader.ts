@@ -42,7 +42,7 @@ export class OptionReader {
 
   /**
    * Reads the properties of `options` that are in `known`, each once; others are reported with the
-   * nearest known name.
+   * nearest known name. `what` names the options object in error messages.
    */
   constructor(what: string, options: unknown, known: readonly string[]) {
     this.#what = what
@@ -182,7 +182,10 @@ export class OptionReader {
   }
 }
 
-/** An object literal, of this realm or another. */
+/**
+ * True for an object literal, also one from another realm, such as an iframe. That realm has its
+ * own `Object.prototype`, which is recognised by having no prototype and an own `isPrototypeOf`.
+ */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype === null || prototype === Object.prototype) return true

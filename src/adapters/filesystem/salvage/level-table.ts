@@ -28,8 +28,8 @@ const CHECKSUM_BYTES = 4
  */
 const TAG_BYTES = 8
 /**
- * A sequence number from here on must be damaged. LevelDB would count on from it until it
- * overflows.
+ * No database makes this many writes, so a sequence number this large or larger is damaged. It is
+ * not rescued, because LevelDB would count on from it until it overflows.
  */
 const SEQUENCE_MAX = 2n ** 48n
 
@@ -78,7 +78,11 @@ export function rescueTable(table: Buffer): readonly Buffer[] {
   return commits
 }
 
-/** The blocks with their trailers, or `undefined` where the footer or the index is damaged. */
+/**
+ * Returns the table's blocks with their trailers, or `undefined` if the footer or the index is
+ * damaged. `rows` are the blocks of entries. `others` are the filter blocks, or the block that
+ * lists them if that one is damaged.
+ */
 function indexedBlocks(
   table: Buffer
 ): { readonly rows: readonly Buffer[]; readonly others: readonly Buffer[] } | undefined {

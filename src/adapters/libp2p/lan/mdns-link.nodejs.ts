@@ -56,7 +56,8 @@ export class MdnsLink {
     this.#host = host
     this.#subnet.addSubnet(host, Number(prefix))
     const services = options.tags.map(tag => [tag, this.#createService(tag)] as const)
-    // A socket that is bound to the interface's own address receives no multicast.
+    // The socket is bound to all addresses, because one that is bound to the interface's own
+    // address would receive no multicast.
     this.#socket = multicastDns({ interface: host, bind: '0.0.0.0' })
     this.#socket.on('error', error => options.failed(error))
     for (const [tag, service] of services) this.#attach(tag, service)

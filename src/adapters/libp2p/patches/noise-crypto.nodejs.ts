@@ -110,8 +110,9 @@ function keyPair(seed: Uint8Array): { publicKey: Uint8Array; privateKey: Uint8Ar
 }
 
 /**
- * A key object lives as long as the raw key that libp2p holds. It is checked against those bytes,
- * because a buffer may be wiped or reused.
+ * Caches the key object for each buffer with a raw key, for as long as libp2p holds that buffer. A
+ * buffer may be wiped or reused, so the cache keeps a copy of its bytes, and makes a new key object
+ * if they have changed.
  */
 function memoized(make: (raw: Uint8Array) => KeyObject): (raw: Uint8Array) => KeyObject {
   const prepared = new WeakMap<Uint8Array, { readonly key: KeyObject; readonly copy: Uint8Array }>()

@@ -17,13 +17,10 @@ type ResultOf<Name extends CallName> = ReturnType<(typeof calls)[Name]['receive'
 const rows: { readonly [Name in CallName]: Call<ArgumentsOf<Name>, ResultOf<Name>> } = calls
 const noBytes = new Uint8Array()
 
-/**
- * `silenceMs` is how long the peer may stay silent, beyond a request's timeout, until it counts as
- * hung.
- */
 export interface ControlClientOptions {
   /** Ends every wait for an answer. */
   readonly signal?: AbortSignal
+  /** How long the peer may stay silent, beyond a request's timeout, until it counts as hung. */
   readonly silenceMs?: number
 }
 

@@ -87,7 +87,8 @@ function parseFaults(text: string, { faultKinds: kinds, faultSets }: Simulator):
 
 /**
  * Parses `--only`, which replays a run with just some of its faults. A number names an entry of the
- * run's schedule of faults, and a word names a kind of fault of messages.
+ * run's schedule of faults, and a word names what may happen to messages: `lost`, `repeated` or
+ * `late`.
  */
 function parseOnly(text: string): FaultSelection {
   return items(text).map(item => {

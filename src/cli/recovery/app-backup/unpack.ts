@@ -47,9 +47,11 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
         continue
       }
       takenAt = header.mtime?.toISOString() ?? takenAt
+      // A backup never has the store's database folder. An archive that has it is a plain copy of
+      // an app's folder.
       if (header.name.startsWith(`${appNames.store}/`)) throw noAppError(file)
-      // `appNames.restored` is the file with the backup of the store's data. Piping any other body
-      // to nowhere still reads all of it.
+      // `appNames.restored` is the file with the backup of the store's data, which is checked in
+      // depth. The app's other files are only read to their ends, and discarded.
       if (header.name === appNames.restored) store = await checkBackup(body, terminal, 'checking')
       else if (header.name === appNames.key && isSmall) key = await text(body)
       else await body.pipeTo(new WritableStream())
@@ -120,6 +122,7 @@ export async function unpackApp(file: string, folder: string, terminal: Terminal
       terminal.redraw(`restoring: ${++files} files`)
     }
     for (const parent of parents) await syncFolder(parent)
+    // The files are still in `staging`. Something else may have filled the folder meanwhile.
     await mustBeEmpty(folder)
   }).finally(() => terminal.redraw(''))
 }

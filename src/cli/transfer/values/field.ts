@@ -3,9 +3,11 @@
  * knows whether the cell `42` is a number or a text. Neither a data type nor a Standard Schema
  * describes itself, so they are probed with sample values.
  *
- * A `Field` has up to two sources. Its `type` is its CRDT data type, such as a counter, or a
- * *record* with fixed fields. A collection with a codec has none. Its schema is the app's
- * validator, such as one of Zod. A field *takes* a value that both accept.
+ * A `Field` checks a value in up to two ways, and *takes* the value if it passes both:
+ *
+ * - By the field's `type`, its CRDT data type, such as a counter, or a *record* with fixed fields.
+ *   The fields of a collection with a codec have no data type.
+ * - By the field's schema, which is the app's validator, such as one of Zod.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -111,9 +113,12 @@ export class Field {
   }
 
   /**
-   * Returns the schema of the field `name`. Zod and Valibot expose it (`shapeOf`). If they list a
-   * record's fields without this one, it has no schema. In all other cases, one is derived: it
-   * validates a default entry with that field set, and keeps the issues about that field.
+   * Returns the schema of the field `name`. There are three cases:
+   *
+   * - This field's schema exposes one for `name`, as those of Zod and Valibot do (`shapeOf`).
+   * - This field is a record, and its schema exposes only other fields. Then `name` has no schema.
+   * - Otherwise one is derived. It validates the default value of this field with `name` set, and
+   *   keeps only the issues about `name`.
    */
   #schemaOf(name: string): StandardSchemaV1 | undefined {
     if (this.#schema === undefined) return undefined

@@ -76,11 +76,11 @@ export const capacityBounds: CapacityBounds = {
 /** Input of the capacity calculation; one entry per peer in each list. */
 export interface CapacityInput {
   readonly partitions: number
-  /** Owners that each partition gets: N, or all peers where they are fewer. */
+  /** How many owners each partition gets. That is N, or the number of peers if that is smaller. */
   readonly owners: number
   /**
-   * Durable owners that each partition gets: as configured, or all durable peers where they are
-   * fewer.
+   * How many durable owners each partition gets. That is the configured number, or the number of
+   * durable peers if that is smaller.
    */
   readonly durableOwners: number
   readonly weights: readonly number[]
@@ -137,7 +137,11 @@ function durableShares({ partitions, durableOwners, weights, durable }: Capacity
   )
 }
 
-/** Like `durableShares`, but with the durable owners of a partition in different zones. */
+/**
+ * Adjusts the result of `durableShares`, so that a partition's durable owners can be in different
+ * zones. If the zones with durable peers are no more than the durable owners of a partition, each
+ * of those zones should hold every partition.
+ */
 function reservedShares(
   { partitions, durableOwners, durable, zones }: CapacityInput,
   shares: readonly number[],
@@ -202,8 +206,12 @@ interface ZoneInput {
 }
 
 /**
- * Shares in which a zone has a copy of everything if it should, and no zone has a second copy that
- * others could take. Any part that would push a peer past its maximum stays with the other zones.
+ * Moves shares between zones, so that the owners of each partition can be spread over the zones.
+ *
+ * Say that N is 3, and there are three zones, of which one has half of the total weight. By weight,
+ * that zone would hold 1.5 copies of each partition, and the others 0.75 each. This gives each zone
+ * one copy of each partition. But no peer may exceed its maximum, so whatever a small zone cannot
+ * take stays with the other zones.
  */
 function zonedShares(input: ZoneInput): number[] {
   const { zones, fullShare, owners, shares, maxima, minima } = input
@@ -211,8 +219,10 @@ function zonedShares(input: ZoneInput): number[] {
   const possible = zoneTotals(zones, maxima)
   const reserved = zoneTotals(zones, minima)
   const copies = Math.ceil(owners / Math.max(1, wanted.filter(total => total > 0).length))
-  // For each zone, `required` is the one copy of everything that it should hold, and `usable` is
-  // the most that it can hold without more than `copies` of a partition.
+  // `copies` is the most owners of one partition that a zone needs to have. Each zone's total gets
+  // two bounds. `required` is enough to hold every partition once, if the zone should do that.
+  // `usable` is enough to hold every partition `copies` times. Neither exceeds what the zone's
+  // peers can take (`possible`).
   const required = possible.map((total, zone) =>
     zones.complete.has(zone) ? Math.min(total, fullShare) : 0
   )

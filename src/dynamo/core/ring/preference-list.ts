@@ -83,8 +83,9 @@ export class Walk {
   }
 
   /**
-   * Caches the nearest peers of one partition, sorted by insertion: most peers are farther than all
-   * cached ones.
+   * Caches the nearest peers of one partition. An insertion sort suits this, because most peers are
+   * farther than all those found so far, and cost only one comparison. `nearest` is a scratch
+   * array.
    */
   #cacheFront(partition: number, nearest: Float64Array): void {
     nearest.fill(Number.MAX_SAFE_INTEGER)

@@ -15,11 +15,13 @@
  *
  * - The *former dot* of a write that is sent again. It ends in the checksum of that write's
  *   request.
- * - A *watermark*: the writer had seen all dots of the actor up to the counter. It ends in its tag.
+ * - A *watermark*: the writer had seen all dots of the actor up to the counter. Its ending is the
+ *   tag once more.
  *
- * So Ada's write names its former dot, and Cleo's has a watermark above it. If Cleo's arrives
- * first, `isUnderWatermark` shows that Ada's is outdated. If Ada's arrives first,
- * `resentSiblingsIn` finds it for Cleo's to supersede.
+ * Say that Ada's write had the dot A:5 before the restore. When it is sent again, it has a marker
+ * with that former dot. Cleo had seen A:5, so her write has a watermark for A at 5 or higher. If
+ * Cleo's write arrives first, `isUnderWatermark` shows that Ada's is outdated. If Ada's arrives
+ * first, `resentSiblingsIn` finds it, so that Cleo's can supersede it.
  */
 import { wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -55,7 +57,10 @@ export function formerDotAmong(
   )
 }
 
-/** True if the record's writers had seen this lost dot, or the former dot in this marker. */
+/**
+ * True if a watermark in the record shows that its writers had seen a lost dot. `lost` is either
+ * that dot, or the marker that has it as a former dot.
+ */
 export function isUnderWatermark({ siblings }: StoredRecord, lost: Dot | RequestId): boolean {
   return siblings.some(({ superseded }) =>
     superseded.some(({ request: watermark }) => {

@@ -9,8 +9,9 @@
  * A list of only the latest ids would be full of Ben's. So three kinds of ids stay:
  *
  * - The latest ids, because most callers retry soon.
- * - The last ids of each writer. A device has one write of a key under way at a time. So only its
- *   last write can be in doubt, or the one before if it crashed before storing that answer.
+ * - The last two ids of each writer. A device has one write of a key under way at a time, so
+ *   normally it retries only its last write. But if it crashes before it has stored the
+ *   acknowledgement of the write before, it retries that one too.
  * - The markers of *series*, which each stand for a device's successive offline edits of the key
  *   (`series.ts`). A copy of the device's folder may send those edits again.
  *
@@ -92,8 +93,10 @@ function followedBy(count: number): EvictionRule {
 }
 
 /**
- * Evicts an id if its writer has a later one, and a series if there are `seriesMax` later ones. So
- * no writer takes the places of all others.
+ * Evicts an id if its writer has another id nearer the front of the list, and a series if
+ * `seriesMax` series are nearer the front. So no writer takes the places of all others. Unlike
+ * `followedBy`, this goes by the list's order alone, and needs no dot to prove which write is
+ * later.
  */
 function exceedsFairShare(
   { request }: SupersededWrite,

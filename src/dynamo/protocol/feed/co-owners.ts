@@ -1,12 +1,13 @@
 /**
  * Lag detection for a change feed. A client follows a list at just one of the list's owners, so it
  * would not notice if that owner missed writes. While a list has watchers here (`live-pages.ts`),
- * this owner therefore compares it with the other owners: with each at once, and then with one a
- * minute, round-robin.
+ * this owner therefore compares it with the other owners. It asks all of them when the watching
+ * begins, and after that one of them each minute, round-robin.
  *
- * Say that Ada serves the watchers. She sends Ben the hash of her copy of the list (`sum`). Ben
- * finds that hash in his change log, with further changes after it, so he is ahead. If Ada's hash
- * is still the same a second later, she lags, and her watchers are told to look for a better owner.
+ * Say that Ada and Ben are two owners, and Ada serves the watchers. She sends Ben the hash of her
+ * copy of the list (`sum`). Ben finds that hash in his change log, with further changes after it,
+ * so he is ahead. If Ada's hash is still the same a second later, she lags, and her watchers are
+ * told to look for a better owner.
  *
  * Ada's question also makes Ben keep a change log of the list, so that he can serve the watchers if
  * she fails. It is Ada who asks, and not each watcher, because a client may not even be connected

@@ -1,7 +1,7 @@
 /**
  * The registry of this peer's *followers*, each of which consumes the change feed of one list
- * (`follower.ts`). It passes the pages of changes that owners push, and news about connections, on
- * to them.
+ * (`follower.ts`). It hands the followers the pages of changes that owners push, and tells them
+ * when the ring or a connection changes.
  *
  * A follower subscribes at one owner of its list, and the subscription is called a *lease*.
  * Followers of the same list at the same owner share one lease, so each page travels once, and is

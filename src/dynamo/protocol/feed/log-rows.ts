@@ -25,7 +25,8 @@ const fields = {
   unbroken: { sinceMs: uint(1), untilMs: uint(2) },
   head: {
     /**
-     * The time from which the log has the list's changes. It began then, or was truncated there.
+     * The log has the list's changes from this time on. It is when logging began, or else the time
+     * up to which old changes have been deleted.
      */
     sinceMs: uint(1),
     /** When a reader last asked for the list, roughly. */
@@ -83,7 +84,8 @@ export function changeRow(prefix: Uint8Array, change: Change): BatchOperation {
 /**
  * Decodes a change. The log finds the list's earlier hashes by subtracting each change's `added`
  * from the present hash. An unreadable row counts as having added nothing, so the hashes before it
- * come out wrong. They match no reader's cursor, and such a reader gets the whole list again.
+ * come out wrong. They match no reader's cursor, and such a reader gets the whole list again. The
+ * unreadable row gets the latest possible time, so it never counts as too old to keep.
  */
 export function changeOf({ key, value }: ScannedRow): Change {
   const number = key.subarray(-numberBytes).reduce((sum, byte) => sum * 256 + byte, 0)

@@ -30,8 +30,9 @@ export interface NeighbourhoodChange {
   /** True if the serving ring or the next ring has changed. */
   readonly areOtherRings: boolean
   /**
-   * The distant members that the failure detector should count as reachable again: those that were
-   * neighbours until now, and suspected ones that have published a new record.
+   * This peer keeps no connection to a distant member, so it assumes that one is reachable unless
+   * it suspects it. These are the distant members whose suspicion the failure detector should drop:
+   * those that were neighbours until now, and suspected ones that have published a new record.
    */
   readonly reachableAgain: readonly PeerId[]
 }

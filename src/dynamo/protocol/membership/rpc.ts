@@ -79,6 +79,10 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
     })
   }
 
+  /**
+   * Hands a reply to its waiter. A reply that nobody waits for may have come after its timeout. Its
+   * delay is still measured, so that a timeout that is too short for the link grows.
+   */
   replied(from: PeerId, reply: Reply): void {
     const waiter = this.#waiters.get(reply.id)
     if (waiter?.replyType === reply.type) waiter.replied(from, reply)

@@ -1,15 +1,17 @@
 /**
- * The key index: which keys this peer stores, and in which state. In memory that is a Merkle trie.
- * On disk it is one small row for each key, written in one batch with the record, and one for each
- * partition (`partition-sums.ts`).
+ * The key index: which keys this peer stores, and the hash of each key's record. In memory it is a
+ * Merkle trie, with one *entry* for each key. On disk it has two kinds of rows. Each key has a
+ * small *index row* with its entry, which is written in one batch with the record. Each partition
+ * has a row with its Merkle hash (`partition-sums.ts`).
  *
- * A start reads only the partition rows. The key rows of a partition are loaded when its Merkle
- * hash is unknown after a crash, when a comparison descends into it, and once in the background, to
- * find wrong hashes and damaged rows. They stay in memory until the trie reaches its size limit.
+ * When the peer starts, it reads only the partitions' hashes. The entries of a partition are loaded
+ * when its hash is unknown after a crash, when a comparison descends into it, and once in the
+ * background, to find wrong hashes and damaged rows. They stay in memory until the trie reaches its
+ * size limit.
  *
  * The record's own row is the truth: reading it corrects the index.
  *
- * So a partition is in one of three states: its hash is *unknown*, only its hash is *known*, or its
+ * A partition is in one of three states: its hash is *unknown*, only its hash is *known*, or its
  * entries are *held* in the trie too. A comparison *pins* the partitions that it needs, and `#trim`
  * evicts the entries of others.
  */
@@ -79,6 +81,10 @@ export class KeyIndex extends Machine {
   /** The partition that `#trim` has looked at last. */
   #trimCursor = 0
 
+  /**
+   * `hasShortVisits` is true for a peer in a page that is usually open only briefly. Such a peer
+   * saves the hashes of large partitions sooner after a write.
+   */
   constructor(
     io: Io,
     partitions: number,
@@ -244,6 +250,7 @@ export class KeyIndex extends Machine {
     for (const partition of untouched) {
       this.#unknownPartitions.delete(partition)
       this.trie.know(partition, emptyHash)
+      // `true` says that the count has disproved no earlier hash.
       this.hashes.counted(partition, true)
     }
   }
@@ -280,7 +287,10 @@ export class KeyIndex extends Machine {
     return true
   }
 
-  /** Makes the loaded entries count, and checks the hash that was known before against them. */
+  /**
+   * Ends a load. The partition's hash follows from the loaded entries from here on. If a hash was
+   * known before, it is checked against the new one.
+   */
   #finishLoad(partition: number): void {
     const { trie } = this
     const before = trie.isKnown(partition) ? this.merkleHashOf(partition) : undefined

@@ -49,8 +49,9 @@ export class RoomLog {
   /** Records that a visitor has joined or changed, or with `undefined` that it has gone. */
   set(name: string, entry: Entry | undefined): void {
     const known = this.#slots.get(name)
-    // Nothing has changed if the visitor's own version is the same, and so is the way by which the
-    // entry has come: from the visitor itself, or from another host of the room (`isRelayed`).
+    // `entry.version` is the version of the visitor's state, and not that of the room. `isRelayed`
+    // says that the entry has come from another host of the room, and not from the visitor. If both
+    // are the same as before, nothing has changed.
     if (known?.entry.version === entry?.version && known?.entry.isRelayed === entry?.isRelayed)
       return
     if (known === undefined && this.#slots.size >= messageEntriesMax) return
@@ -65,7 +66,10 @@ export class RoomLog {
       this.#oldestVersion = this.#departures.shift()?.changedAt ?? changedAt
   }
 
-  /** What brings a reader from this version, or from any later one, to the present. */
+  /**
+   * Returns the changes since this version of the room. The batch also suits a reader who has a
+   * later version already, because each change carries a visitor's whole state.
+   */
   since(version: number): Batch {
     const from = version < this.#oldestVersion ? 0 : version
     const batch = this.#batches.get(from) ?? this.#batchFrom(from)

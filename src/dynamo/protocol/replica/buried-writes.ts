@@ -3,10 +3,10 @@
  * is garbage-collected, or *reaped* (`graves.ts`). A write is *buried* if that tombstone had
  * superseded it. A replica checks the records and puts that it receives against the key's graves.
  *
- * Say that Ada deletes "red" while Ben is offline, and her tombstone is reaped. Ben has meanwhile
- * got a concurrent write, "blue", and returns with both values. "Red" is buried, so Ada drops it,
- * whichever peer sends it. But she accepts "blue", which her delete never saw, because Ben may have
- * the only copy.
+ * Say that Ada and Ben each have a replica of a key. Ada deletes "red" while Ben is offline, and
+ * her tombstone is reaped. Ben has meanwhile got a concurrent write, "blue", and returns with both
+ * values. "Red" is buried, so Ada drops it, whichever peer sends it. But she accepts "blue", which
+ * her delete never saw, because Ben may have the only copy.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
@@ -61,9 +61,9 @@ export function storablePartOf(
 }
 
 /**
- * Detects the retry of a put whose write has since been deleted and buried. It returns the key's
- * copy merged with that grave, in which the coordinator finds the first attempt, and so writes
- * nothing new. For any other put it returns `undefined`.
+ * Detects the retry of a put whose write has since been deleted and buried. For such a retry, this
+ * returns the key's copy merged with the grave. The coordinator finds the put's first attempt in
+ * that record, and so writes nothing new. For any other put, this returns `undefined`.
  */
 export function recordForRetry(
   row: LocalRow | undefined,

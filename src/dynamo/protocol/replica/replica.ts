@@ -64,10 +64,15 @@ class Slot {
   /** True when the key's row in the Merkle index, on disk, does not match its record. */
   isMisindexed = false
   isEvictable = false
-  /** True while queued operations run. One that they queue in turn must see their result. */
+  /**
+   * True while the queued operations run. If one of them queues a further operation, that one must
+   * wait, so that it is applied to their result.
+   */
   isApplying = false
   /**
-   * True while the operations that drop the copy run again, after the store has saved it (`#drop`).
+   * Before a copy is dropped, `#drop` lets the store layer save it, and may then run the dropping
+   * operations a second time. This is true during that second run, so that the copy is not saved
+   * again.
    */
   isSavedByStore = false
   readings: readonly RowReading[] = none
@@ -139,7 +144,10 @@ export interface ReplicaDependencies {
   readonly io: Io
   readonly index: KeyIndex
   readonly logs: RowLog
-  /** Is told of the end of each write first, before the callbacks of the write's operations run. */
+  /**
+   * The index of hints. It learns whether a write has become durable before the callbacks of that
+   * write's operations run.
+   */
   readonly hints: { written(key: Uint8Array, isDurable: boolean): void }
   /** Notifies those who watch the key. */
   copyChanged(key: Uint8Array): void
@@ -642,6 +650,7 @@ function workOf({ bytes = 0 }: WorkRequest): number {
   return 1 + Math.floor(bytes / 16_384)
 }
 
+/** An operation that leaves the record as it is, and has the key's index row written again. */
 const rewriteIndex: RowOperation = {
   from: undefined,
   apply: row => ({ row, isReindexed: true }),

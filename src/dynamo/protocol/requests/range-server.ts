@@ -43,10 +43,10 @@ export class RangeServer extends Machine<
     const { routing, gaps, lineage, replica } = this.dependencies
     const { id, list, limit, isBackwards } = fetch
     const partition = partitionOfList(routing.ring(), list)
-    // These three are read before and after the scan, because the ring may change meanwhile. The
-    // reader must learn if this owner may lack items. That is so while it has *gaps* (copies are
-    // still on their way), and if the partition is *orphaned* (its earlier owners vanished without
-    // handing it over).
+    // The reader must learn if this peer may lack items. That is so if it is no owner, if it has
+    // *gaps* (copies are still on their way), or if the partition is *orphaned* (its earlier owners
+    // vanished without handing it over). Each of these is checked both before and after the scan,
+    // because the ring may change meanwhile.
     const wasOwner = gaps.isOwner(partition)
     const hadGaps = gaps.isIn(partition)
     const wasOrphaned = lineage.isOrphaned(partition)
@@ -62,7 +62,8 @@ export class RangeServer extends Machine<
     this.#open.delete(`${to}/${id}`)
     if (rows === undefined) return this.io.send(to, refusalOf(fetch, 'failed'))
     // The reply takes rows up to its size limit, and at least one. A request for a *digest* wants
-    // mainly the versions, so it gets only very small values.
+    // mainly the versions, so it gets only very small values, up to the same limit as a get's
+    // digest (`firstReplyBytesMax` with `isDigest` true).
     let bytes = 0
     const valueBytesMax = fetch.isDigest
       ? firstReplyBytesMax(replica.partBytesMax, true)

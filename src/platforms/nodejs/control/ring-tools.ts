@@ -45,7 +45,9 @@ export interface TopReport extends Omit<
 /** A page of the cluster's lists, as `storedNames` gives it. Names that are no text are left out. */
 export interface ListNames {
   readonly names: readonly string[]
+  /** The cursor of the next page, in hex. It is `undefined` on the last page. */
   readonly next: string | undefined
+  /** False if no owner of some partition has answered, so that names may be missing. */
   readonly isWhole: boolean
 }
 

@@ -16,8 +16,8 @@ export interface MailboxRecord {
   readonly id: string
   readonly names: readonly string[]
   /**
-   * The reserved bytes, which cover the segments. The ledger holds at least as many for this
-   * mailbox.
+   * The space that this mailbox may use, which is at least the size of its segments. The ledger's
+   * own count for this mailbox is never lower than this.
    */
   readonly reservation: Reservation
   /** The last day with a read or a write, counted from 1970. */

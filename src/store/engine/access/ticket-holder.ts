@@ -7,11 +7,12 @@
  * Each tab that shares the peer has a `ticket` function, by which the app fetches a ticket, and the
  * tabs' logins may differ. A ticket becomes the current one (is *adopted*) in three ways:
  *
- * - `#answerOf`: any tab gives a valid ticket with all rights of the current one.
- * - `#adoptFrom`: a tab calls `renewTicket()`, as after a sign-out. Its ticket may have fewer
- *   rights.
- * - `#adoptBest`: a fetch has brought no ticket in either of those ways, and `ticket-choice.ts`
- *   picks among the answers.
+ * - A tab's function returns a valid ticket with all rights of the current one. That ticket is
+ *   adopted at once, whichever tab it is from (`#answerOf`).
+ * - A tab calls `renewTicket()`, as after a sign-out. Its ticket is adopted even if it has fewer
+ *   rights (`#adoptFrom`).
+ * - The tabs have been asked, and none has given a valid ticket with all rights, as when the user
+ *   has lost a role. Then `ticket-choice.ts` picks the best of their answers (`#adoptBest`).
  *
  * A *cutoff* is an operator's order that ends all tickets issued until some time. A *label* on a
  * grant tells the app's validator who the holder is. In a *takeover*, this tab starts the peer in
@@ -190,9 +191,9 @@ export class TicketHolder {
   }
 
   /**
-   * Keeps the ticket fresh from now on. The peer was made with the ticket `known`, and a slow login
-   * may have brought another since. The listener is then told of that ticket at once. Their grants
-   * are not compared, so it is told that the new one may read less.
+   * Keeps the ticket fresh from now on. `known` is the ticket with which the peer was made. If a
+   * slow login has brought another ticket since, the listener is told of the new one at once. The
+   * grants of the two tickets are not compared, so `readsLess` is true as a precaution.
    */
   startRenewing(known: HeldTicket | undefined, listener: Listener): void {
     this.#listener = listener
@@ -242,8 +243,9 @@ export class TicketHolder {
     const nowMs = clock.monotonicMs()
     const isFetchScheduled = this.#cutOffFetchMs > nowMs
     if (isFetchScheduled) return
-    // While the issuer's clock is behind the operator's, each new ticket is refused again. So these
-    // fetches are at least `ticketMs.retry` apart.
+    // If the clock of the server that issues tickets is behind the operator's, even a new ticket is
+    // dated before the cutoff. It is refused, which calls this method again. To slow that loop
+    // down, these fetches are at least `ticketMs.retry` apart.
     this.#cutOffFetchMs = Math.max(nowMs, this.#cutOffFetchMs + ticketMs.retry)
     this.#cancelCutOff()
     this.#cancelCutOff = clock.schedule(this.#cutOffFetchMs - nowMs, () => void this.#fetchAnew())
@@ -272,7 +274,10 @@ export class TicketHolder {
     return grantsOverKey(grants, one).some(grant => grant.write && overOther.includes(grant))
   }
 
-  /** True if the servers validate each write of this client by the app's model. */
+  /**
+   * True if the servers validate each write of this client by the app's model. The labels on its
+   * grants show that, because they exist for that validation.
+   */
   get isChecked(): boolean {
     const terms = this.held?.terms
     return terms?.role === 'client' && hasLabels(terms.grants)
@@ -390,9 +395,11 @@ export class TicketHolder {
       : (tabs[0] as string)
     const adoptionsBefore = this.#adoptions
     const isOver = (): boolean => this.#adoptions !== adoptionsBefore
-    // An acceptable answer leaves the other tabs only a short time to answer. While the held ticket
-    // is valid there is no hurry, so only the preferred tab's answer counts as acceptable. A slow
-    // preferred tab then gets as much time as if it were alone.
+    // After the first *acceptable* answer, `askTabs` waits only briefly for a better one from the
+    // other tabs. Without a valid ticket, any ticket is acceptable. With a valid one there is no
+    // hurry, so only the preferred tab's ticket is. Say that Ada is signed in in the preferred tab,
+    // which is slow, and a tab without a login answers at once. That answer must not cut short the
+    // wait for hers.
     const isAcceptable = (tab: string, { ticket }: Answer): boolean =>
       ticket !== undefined && (tab === preferredTab || !this.#isValid(this.held))
     await askTabs(

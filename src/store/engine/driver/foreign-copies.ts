@@ -60,11 +60,12 @@ export async function mergeAll(
 }
 
 /**
- * Gives the owners a record that they lack, and that this peer still has in its cache. The owners'
- * graves are merged into the cached record first, since the owners may lack it because it was
- * deleted. Unless those graves delete it, the record is stored in this peer's replica, and handed
- * off to the owners. Resolves to the merged record. If the replica has no space for it, the next
- * read tries again.
+ * Gives the owners a record that they lack, and that this peer still has in its cache.
+ *
+ * The owners may lack the record because it was deleted. So their graves are fetched first, and
+ * merged into it. The merged record is then stored in this peer's replica and handed off to the
+ * owners, unless the graves have deleted all its values. If the replica has no space for it, the
+ * next read tries again. The function resolves to the merged record in each case.
  */
 export async function restoreCopy(
   { calls, driver, ringPeer: { member } }: Pick<Run, 'calls' | 'driver' | 'ringPeer'>,
@@ -77,7 +78,8 @@ export async function restoreCopy(
   function* run(call: number): Task {
     for (const grave of yield* ringPeer.graveExchange.ofOwners(key))
       if (isWhole(grave)) record = mergeRecords(record, grave)
-    // Store the copy, unless the graves have just shown that its values are all deleted.
+    // The copy is left out only if it had values, and the graves have deleted them all. A cached
+    // copy that was a tombstone from the start is stored.
     if (isDeleted(cached) || !isDeleted(record)) yield* merge({ ringPeer }, { key, record })
     ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
   }

@@ -4,7 +4,8 @@
  *
  * The pauses are an exponential backoff with jitter. All attempts share the call's one timeout, and
  * each tells the server only the time that is left of it. So a server does not store a write whose
- * caller has given up, and an overloaded one prefers new calls, which have more time left.
+ * caller has given up. It also means that an overloaded server prefers new calls to retries,
+ * because new calls have more time left.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -31,12 +32,16 @@ export interface OverloadRetriesDependencies {
   readonly metrics: Metrics
   /**
    * Makes one attempt, or rejects if the call is aborted or the peer has stopped. It calls `onShed`
-   * if the caller's own queue refuses the attempt long before its timeout.
+   * if this peer's own queue of calls is overloaded, and refuses the attempt long before its
+   * timeout.
    */
   attempt(subject: CallSubject, begin: BeginCall, onShed: () => void): Promise<CallOutcome>
 }
 
-/** A call is a `CallSubject` with the function that begins it (`call-subject.ts`). */
+/**
+ * Runs calls with retries. Each call is given as a `subject`, which has its timeout, its size and
+ * its signal, and a function `begin`, which starts one attempt (`call-subject.ts`).
+ */
 export class OverloadRetries {
   /** The bytes of the calls that pause. They still count as in flight, so memory stays bounded. */
   pausedBytes = 0
@@ -119,7 +124,7 @@ export class OverloadRetries {
           return hasPaused ? afterRetries(outcome, indeterminate, spareMs() <= 0) : outcome
         if (outcome.kind === 'put' && outcome.mayHaveHappened) indeterminate = outcome
       } catch (error) {
-        // Only an attempt that the caller's own queue has refused (`isShed`) is repeated.
+        // Only an attempt that this peer's own queue has refused (`isShed`) is repeated.
         if (!isShed || spareMs() <= 0) return outcomeOrThrow(error, indeterminate)
       }
       // 3. Back off.

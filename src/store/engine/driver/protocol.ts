@@ -222,7 +222,8 @@ export class Protocol {
   /**
    * True if a read's answer may lack acknowledged writes. `replied` lists the peers that have
    * answered. For example, the answer is unproven if the only owner among them is this browser,
-   * which may have missed writes while it was closed.
+   * which may have missed writes while it was closed. The check applies only to answers to which
+   * this peer's own replica has contributed.
    */
   isUnproven(key: Uint8Array, replied: readonly string[]): boolean {
     if (!replied.includes(this.peerId)) return false
@@ -288,7 +289,8 @@ export class Protocol {
 
   /**
    * True if this peer's replica has the key's copy, or is about to, so that no cached copy is
-   * needed. That takes an owner of both rings that is up, and has received the whole partition.
+   * needed. For that, this peer must be up, own the key in both the serving and the next ring, and
+   * have received the whole partition.
    */
   holds(key: Uint8Array): boolean {
     const peer = this.#peer.member
@@ -376,8 +378,8 @@ export class Protocol {
   }
 
   /**
-   * Asks the connected servers to send their commits to their continuous backups. Returns a check
-   * that each has answered, or has let its time pass.
+   * Asks the connected servers to send their commits to their continuous backups. Returns a
+   * function to poll, which is true once each server has answered or timed out.
    */
   flushBackups(): () => boolean {
     const peer = this.#peer
@@ -399,7 +401,10 @@ export class Protocol {
     return () => servers.size === 0
   }
 
-  /** From now on, this server answers `flushBackups` when `flush` has resolved. It must not reject. */
+  /**
+   * From now on, this server answers `flushBackups` by calling `flush`, and replying when that has
+   * resolved. `flush` must never reject.
+   */
   serveBackupFlushes(flush: () => Promise<void>): void {
     const flushes = this.#peer.member?.backupFlushes
     if (flushes) flushes.flush = answer => void flush().then(() => this.#driver.step(answer))

@@ -13,8 +13,9 @@
  * it. If her edit were removed then, "milk" would come back for a moment. So after a call has
  * succeeded, the mirrors are asked to catch up, and only then is the edit removed.
  *
- * An edit is *final* once the value that it will write is known. A *name* is an item's key within
- * its mirror, as a string, and is empty in the mirror of a single key.
+ * An edit is *final* once the value that it will write is known. It is *unfinished* while it is not
+ * final, and no mirror has received it. A *name* is an item's key within its mirror, as a string,
+ * and is empty in the mirror of a single key.
  *
  * An edit (`PendingEdit`) goes through these steps:
  *
@@ -24,7 +25,8 @@
  *    the *owners*, the peers that store the key. The edit is then sent to the *running peer*, which
  *    may be in another tab.
  * 3. It *arrives* in a mirror when that mirror gets the write, and is then no longer shown on top.
- * 4. It leaves the queue when its call has ended.
+ * 4. It leaves the queue when its call has failed, or when its call has succeeded and the mirrors
+ *    have caught up.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -84,7 +86,7 @@ export class PendingEdit {
    * A put normally reads the owners first, to learn which siblings it replaces. This function,
    * which only a put has, makes it final without that read. The put then replaces the result of the
    * `previous` edit, or else `stored`, the siblings that a mirror has. If neither is known, the put
-   * stays unfinished.
+   * does not become final.
    */
   finalizeNow:
     | ((previous: PendingEdit | undefined, stored: Siblings | undefined) => void)
@@ -195,7 +197,7 @@ export class PendingEdits {
     }
   }
 
-  /** True if it is not settled yet what an edit of the key, or a batch with it, will write. */
+  /** True if the key has an unfinished edit, which may be one of a batch. */
   isAnyUnfinished(key: Uint8Array): boolean {
     return (this.#queues.get(toMapKey(key)) ?? []).some(isUnfinished)
   }
@@ -296,8 +298,9 @@ export class PendingEdits {
    * still contains A, although the app was told that A was not written. So the edits that build on
    * a failed one, and are not written yet, fail with it.
    *
-   * The exception is a failed edit that `isReapplied`. The edits that build on it run again anyway,
-   * so they do not write the values that they have computed from its first result.
+   * The exception is a failed edit that `isReapplied`: it had already run a second time, on a newer
+   * value. The edits that build on it must then compute their values anew in any case. So they will
+   * not write the values that contain A, and need not fail.
    */
   #failed(edit: PendingEdit, error: unknown): void {
     const failed = new Set<PendingEdit | undefined>([edit])

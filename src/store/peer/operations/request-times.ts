@@ -25,6 +25,10 @@ const boundsSeconds = [
   10,
   Infinity
 ]
+/**
+ * `get` and `put` are whole calls, including the wait for their quorums, and a delete counts as a
+ * `put`. The `replica_` operations are this peer's part in a request that another peer coordinates.
+ */
 const operations = ['get', 'put', 'replica_read', 'replica_range', 'replica_write'] as const
 type Operation = (typeof operations)[number]
 

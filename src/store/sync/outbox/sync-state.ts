@@ -13,11 +13,14 @@
  *   the whole outbox.
  * - *Listeners* only hear that the outbox has changed.
  *
- * The *outbox* is the device's queue of its own writes. An entry there is `waiting` until a peer
- * acknowledges it, `held` while only other devices have it, or `refused`. A *clear* is a call that
- * deletes all items of some lists. In a `Scope` and a `SavingWrite`, `name` is a key or a list's
- * prefix as a string. The code that executes calls reports them here with `began`, `ended` and
- * `failed`.
+ * The states come from three sources:
+ *
+ * - The calls in flight. The code that executes them reports them with `began` and `ended`. A
+ *   *clear*, which deletes all items of some lists, is reported with `clearing`.
+ * - The calls that have `failed`. Such a call leaves a *mark* on its scopes, which keeps them at
+ *   `'refused'` for a while.
+ * - The *outbox*, the device's queue of its own writes. An entry there is `waiting` until a peer
+ *   acknowledges it, `held` while only other devices have it, or `refused`.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
@@ -47,8 +50,9 @@ import { scopesOf, scopesOfClear, wholePeer, type SyncUpdate } from './sync-scop
  */
 const checkEveryMs = 250
 /**
- * With more refused writes than this, listeners are told only every `checkEveryMs`, because
- * comparing the list takes long.
+ * With more refused writes than this, listeners are told only every `checkEveryMs`. The listener
+ * behind `refused()` compares all refused writes with those that it last reported, which takes
+ * long.
  */
 const promptRefusalsMax = 2000
 /**
@@ -65,20 +69,23 @@ const pauseMsPerScope = 0.1
  */
 const rejectedMs = 5000
 
-/** One key, or all keys that begin with a prefix. Both are given by {@link toMapKey}. */
+/**
+ * One key, or all keys that begin with a prefix. `name` is that key or prefix as a string, by
+ * `toMapKey`. The whole peer has the empty prefix.
+ */
 interface Scope {
   readonly name: string
   readonly isKey: boolean
-  /** Its name among all scopes (`sync-scopes.ts`). */
+  /** The scope's unique id (`sync-scopes.ts`). The arrays called `scopes` hold such ids. */
   readonly id: string
 }
 
-/** Why the scopes of a key, or the scopes with these names, are not `'on the server'`. */
+/** Why the scopes of a key, or the scopes with these ids, are not `'on the server'`. */
 type Reason =
   | { readonly state: SyncState; readonly key: Uint8Array }
   | { readonly state: SyncState; readonly scopes: readonly string[] }
 
-/** The key of a call that is under way, also by {@link toMapKey}. */
+/** The key of a call that is under way. `name` is the same key as a string. */
 interface SavingWrite {
   readonly key: Uint8Array
   readonly name: string
@@ -99,8 +106,8 @@ export class SyncStates {
   /** The keys of the calls under way. */
   readonly #saving = new InFlightMap<number, Uint8Array>()
   /**
-   * The clears under way. Each maps the key prefixes of its lists to the names of the scopes that
-   * are `'saving'` because of it.
+   * The clears under way. Each maps the key prefixes of its lists to the ids of the scopes that are
+   * `'saving'` because of it.
    */
   readonly #clears = new Map<readonly string[], readonly string[]>()
   /**
@@ -354,6 +361,8 @@ export class SyncStates {
   #sendAtOnce(scopes: readonly string[], state: SyncState): void {
     if (this.#followers.size === 0) return
     const { rest, states } = this.#sentToFollowers
+    // `'saving'` outranks every other state (`#reasons`), and another call of the scope may still
+    // be under way. So only a walk takes a scope out of `'saving'`.
     const changed = scopes.filter(
       name => states.get(name) !== state && states.get(name) !== 'saving'
     )
@@ -369,6 +378,7 @@ export class SyncStates {
   #sendChanges(): void {
     const { run } = this.#peer
     const before = this.#sentToFollowers
+    // The filter matches no key, which gives the state of a scope that has no copies to deliver.
     const rest = whereCopiesAre(run, () => false)
     const states = this.#statesOfAllScopes(rest)
     this.#sentToFollowers = { rest, states }
