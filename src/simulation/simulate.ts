@@ -58,7 +58,10 @@ const pollEveryMs = 1000
 const reapingGracesMax = 4
 const problemsMax = 20
 
-/** Runs one ring with clients of plain keys. Never throws: failures are listed in the result. */
+/**
+ * Simulates one cluster under the faults that the seed decides. Never throws: failures are listed
+ * in the result.
+ */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
   return new Simulation(options).run()
 }
@@ -108,7 +111,8 @@ class Simulation {
       damaged: () => this.#faults.victim,
       found: problem => this.#found(problem)
     })
-    // A *calm* run has a perfect network, and at most whole peers come and go.
+    // A *calm* run has a perfect network. Its only faults are that peers come and go, which may
+    // include crashes.
     const isMovingOnly = this.#profile.isCalm && !kinds.includes('crash')
     this.#movedReads = isMovingOnly
       ? new MovedReadChecks(this.#cluster, this.#history, problem => this.#found(problem))
@@ -134,6 +138,8 @@ class Simulation {
       problem => this.#found(problem)
     )
     this.#feeds = new FeedReaders(this.#cluster, random.fork('feeds'), this.#profile)
+    // `only` selects the faults of a replay. Its numbers are entries of the fault schedule, and its
+    // names, which are left out here, are faults of messages.
     const numbers = options.only?.filter(entry => typeof entry === 'number')
     const only = numbers === undefined ? undefined : new Set(numbers)
     this.#faults = new Faults(

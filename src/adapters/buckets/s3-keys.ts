@@ -75,7 +75,8 @@ export class S3Keys {
       })
       .then(key => {
         const leftMs = leftMsOf(key)
-        // A key that is already near its end is kept for a minute at most, or for half of its time.
+        // A key is cached until `renewBeforeMs` before it expires. If that time is near or past, it
+        // is cached for `refreshEveryMs`, or for half of its remaining time if that is less.
         const cacheMs = Math.max(leftMs - renewBeforeMs, Math.min(leftMs / 2, refreshEveryMs))
         this.#cached = { key, renewAt: Date.now() + (key.expiration ? cacheMs : refreshEveryMs) }
         return key

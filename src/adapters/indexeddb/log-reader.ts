@@ -47,6 +47,7 @@ export class LogReader {
       ['log', 'meta'],
       transaction => {
         const log = transaction.objectStore('log')
+        // If the second argument is true, the range leaves out the last known entry.
         const unread = IDBKeyRange.lowerBound(known?.last.number ?? 0, hasSeenKnownLast)
         return Promise.all([
           resultOf(log.getAllKeys()) as Promise<number[]>,
@@ -60,8 +61,9 @@ export class LogReader {
     const fetched = new Map(records.map((record, at) => [numbers.at(at - records.length), record]))
     const entries = new Map(
       numbers
-        // An entry with a number below `first` was written by a storage that had already lost the
-        // database to a newer opener. That write was never acknowledged, so it is skipped.
+        // A storage loses the database when a newer storage opens it, but may still append an entry
+        // afterwards. An entry below `first` is such a late write. It was never acknowledged, so it
+        // is skipped.
         .filter(number => number >= first)
         .map(number => [
           number,

@@ -43,11 +43,12 @@ interface ReservationStore {
 const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
 
 /**
- * How long identify and gossip are put off on a *circuit*, which is a connection through `dynamesh
- * relay`. A newcomer gets its first data over a circuit, and those protocols would put dozens of
- * frames in front of that data. WebRTC usually replaces the circuit within this time. The two peers
- * do not need gossip meanwhile: they tell each other of changes directly, and compare their views
- * of the members.
+ * How long identify and gossip are put off on a *circuit*. In this file that word means a
+ * connection through `dynamesh relay`, and not one through a member's libp2p circuit relay. A
+ * newcomer gets its first data over a circuit, and those protocols would put dozens of frames in
+ * front of that data. WebRTC usually replaces the circuit within this time. The two peers do not
+ * need gossip meanwhile: they tell each other of changes directly, and compare their views of the
+ * members.
  */
 const circuitGossipDelayMs = 10_000
 
@@ -114,8 +115,9 @@ class MemberMesh implements Mesh {
       isReserved: peer => this.isRelay(peer),
       isConnected: peer =>
         connections(peer).some(connection => connection.direct && connection.status === 'open'),
-      // A WebRTC connection may have no address that others could dial. libp2p would make its
-      // address part of the reservation and fail, so such a peer is not asked to be a relay.
+      // A peer is *nameless* if a WebRTC connection to it has no address that others could dial.
+      // libp2p would make its address part of the reservation and fail, so such a peer is not asked
+      // to be a relay.
       isNameless: peer =>
         connections(peer).some(
           connection => connection.remoteAddr.getComponents()[0]?.name === 'webrtc'
@@ -133,8 +135,8 @@ class MemberMesh implements Mesh {
 
   addresses(libp2p: Libp2p): readonly string[] {
     const all = libp2p.getMultiaddrs().map(String)
-    // On a LAN, loopback addresses are left out. Another device would dial them on itself, and ask
-    // its user for the permission.
+    // On a LAN, loopback addresses are left out. A browser on another device would dial its own
+    // machine at such an address, and would first ask its user for permission to do that.
     const nonLoopback =
       this.#options.lan === undefined ? [] : all.filter(address => !isLocal(address))
     return ownAddresses(this.#options.peerId, nonLoopback.length > 0 ? nonLoopback : all)

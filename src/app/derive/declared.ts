@@ -4,8 +4,9 @@
  *
  * The model says how both are split into lists, or *scopes*: one for each team in a team
  * collection, and one for each user in a private collection. A *subscope* is a further split, as in
- * `jobs.in('firm').in('2027-03')`. A *path* is a scope followed by its subscopes. A source
- * collection that is not split by team gets the placeholder `ownList` as its scope.
+ * `jobs.in('firm').in('2027-03')`. A *path* is a scope followed by its subscopes. If the source
+ * collection is not split by team, its paths begin with the empty name `ownList` in place of a
+ * team. Fields call a scope `group`, and subscopes `subgroups`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ProposerDependencies } from '../agree/paxos.ts'
@@ -57,6 +58,7 @@ export function deriveDeclared(
     [scope, ...path]: SourcePath
   ): readonly DerivedRow<unknown>[] {
     const members = summary?.members
+    // The entries of a team that has no members give no rows.
     if (members?.length === 0) return []
     const team = isFromTeams ? scope : undefined
     const about = { id, team, members: members ?? [] }
@@ -99,7 +101,9 @@ export function deriveDeclared(
     intoGroups: audience === 'team' ? allTeamsOf(peer) : undefined,
     rows: rowsOf,
     version,
+    // If this text changes, a deploy has changed the view.
     code: `${model.revision} ${String(rows)}`,
+    // A row of a team collection lies in the same team as its source entry.
     keepsScope: audience === 'team',
     listTargets: audience === 'private' ? listUsers : undefined,
     // The option `subgroups` has three states. With `true` the view also derives rows from the

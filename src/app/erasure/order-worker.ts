@@ -1,8 +1,9 @@
 /**
  * A worker for the durable queue of *orders*, which are requests to erase a user, to preview that,
- * or to readmit her. The queue is a list in the cluster, so the command line can reach the app's
- * rules and files from any peer, and any back end resumes an order after a crash. Several back ends
- * may work on one order at once. A command that waits for its order gets a stored *answer*.
+ * or to readmit her. Carrying out an order takes the app's rules and files, which only a back end
+ * has. The queue is a list in the cluster, so the command line can store an order through any peer,
+ * and any back end resumes an order after a crash. Several back ends may work on one order at once.
+ * A command that waits for its order gets a stored *answer*.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
@@ -52,6 +53,8 @@ export class OrderWorker {
       })
     this.#dependencies = dependencies
     this.#orders = open<Order>(ordersList, orders => orders.at(-1))
+    // Several back ends may answer one order. `bestOf` prefers a success to an error, and an error
+    // to an empty answer.
     this.#answers = open(answersList, bestOf)
     processQueue(
       { list: this.#orders, finish: (id, order) => this.#process(id, order) },

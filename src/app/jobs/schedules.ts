@@ -1,7 +1,8 @@
 /**
- * A cron schedule, which enqueues a job whenever a run is due. A checkpoint in the cluster stores
- * the time up to which runs have been enqueued. After an outage only the latest missed run is
- * caught up, so an hourly job that has missed five runs is run once.
+ * A cron schedule, which enqueues a job at each scheduled time. In this file a *run* is one such
+ * execution of the job. A checkpoint in the cluster stores the time up to which runs have been
+ * enqueued. After an outage only the latest missed run is caught up, so an hourly job that has
+ * missed five runs is run once.
  */
 import { Cron } from 'croner'
 import { anyJson } from '../actions/stored.ts'
@@ -54,6 +55,7 @@ export class Schedule {
     const isDue = this.after(sinceMs) <= nowMs
     if (isDue) {
       const dueAt = this.#lastRunBetween(sinceMs, nowMs)
+      // `isDue` makes the job run at once, even on a back end whose clock has not reached `dueAt`.
       await enqueue(dependencies, this.strand, dueAt, { id: digestOf(this.name, dueAt), isDue })
     }
     // A checkpoint that lies in the future is rewritten too. If a back end whose clock was a year

@@ -1,7 +1,7 @@
 /**
- * The quota on how many teams a user creates (*founds*) from pages. Each team reserves a slot in a
- * list that is changed by consensus (`agree`), so two devices cannot both get the last slot.
- * Deleting a team frees its slot, and leaving it does not.
+ * The quota on how many teams a user creates (*founds*) through the app's pages. Each team reserves
+ * a slot in a list that is changed by consensus (`agree`), so two devices cannot both get the last
+ * slot. Deleting a team frees its slot, and leaving it does not.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
@@ -27,7 +27,10 @@ const dayMs = 86_400_000
  */
 const deletedInDayMax = 10
 
-/** Reserves a slot for the team, unless it resolves to a refusal. It may be repeated. */
+/**
+ * Reserves a slot for the team, and resolves to `undefined`. If the user may not found the team, it
+ * resolves to the reason. A repeated call for the same team takes no second slot.
+ */
 export async function reserveTeamSlot(
   memberships: Memberships,
   user: string,
@@ -60,6 +63,8 @@ export async function reserveTeamSlot(
     if (all.filter(([id]) => !deletedTeams.has(id)).length >= foundedMax) return 'too many founded'
     return all.length >= foundedMax + deletedInDayMax ? 'founded too often' : undefined
   }
+  // The slot is taken in a second round of consensus, because the lookups above had to come
+  // between. That round sees the slots that another device has taken meanwhile.
   const agreed = await agree<Founded>(peer, key, (old = []) => {
     // A deleted team stays in the list for a day after its creation, for `deletedInDayMax`.
     const remaining = old.filter(([id, atMs]) => !deletedTeams.has(id) || nowMs - atMs < dayMs)

@@ -30,9 +30,10 @@ const page = { limit: 128, bytesMax: 1_000_000 }
  *
  * Ada can create (*found*) a team offline, and fill it before any server knows the team. Until one
  * does, its data is charged to her *founder's account*. To find that data, the scan uses the form
- * of such a team's id: the hash of her name, a number in base 36 (her *generation*), a colon, and
- * random digits (`../model/ids.ts`). In a list's name, that colon is escaped by a backslash. So the
- * pattern is any generation, the backslash, and then a separator or the end.
+ * of such a team's id: a hash, a *generation*, a colon, and digits (`../model/ids.ts`). The hash is
+ * that of her name, the generation is a number in base 36, and the digits are random. The scan's
+ * prefix ends with the hash, and this pattern matches what follows: any generation, the backslash
+ * that escapes the colon in a list's name, and then a separator or the end.
  */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
@@ -58,8 +59,9 @@ export async function rolesIn(peer: Peer, team: string): Promise<ReadonlyMap<str
 }
 
 /**
- * Adds up an account's entries or its history. For a founder's account it skips the ids for which
- * `isTeam` holds, because those teams have accounts of their own.
+ * Adds up the bytes of an account's entries, or of the history of their changes, as `what` says.
+ * For a founder's account it skips the ids for which `isTeam` holds, because those teams have
+ * accounts of their own.
  */
 export async function measuredBytes(
   dependencies: MeasureDependencies,

@@ -12,15 +12,17 @@ import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { teamListName, userListName } from '../members/stored.ts'
 
+/** A cell whose `bytes` is `null` counts as absent, but its version still beats older values. */
 export type Cell = readonly [version: number, bytes: number | null]
 
 /**
  * The usage of one account, as named cells. Of two values of a cell, the higher version wins, so
  * several servers can write one row without a lock.
  *
- * - `count`: the entries, as last counted
+ * - `count`: the bytes of the account's entries, as last counted
  * - `+VERSION/SERVER`: what a server has added since the count of that version
- * - `/USER`: the files of a user, by the first segment of their paths
+ * - `/USER`: the bytes of one user's files. USER is her name as it stands at the start of a file's
+ *   path
  * - `history`: the history records, as last counted. They are no part of `count`
  * - `bound`: the quota of `setSpace`
  */
@@ -70,9 +72,10 @@ const rowsOf = (peer: Peer, name: string): CodecCollection<Row> =>
 export const ledgerOf = (peer: Peer): CodecCollection<Row> => rowsOf(peer, ledgerListName)
 
 /**
- * The list from which pages read an account's usage. It has one row, with the `count` of entries
- * and files together, and the quota as `bound`. It is a subscope of the team's list of members, or
- * of the user's list of teams. Pages read those anyway, so their tickets need no further grant.
+ * The list from which pages read an account's usage. It has one row. Unlike in the ledger, that
+ * row's `count` has the bytes of entries and files together. Its `bound` is the quota. It is a
+ * subscope of the team's list of members, or of the user's list of teams. Pages read those anyway,
+ * so their tickets need no further grant.
  */
 export const summaryOf = (peer: Peer, kind: 'team' | 'user', id: string): CodecCollection<Row> =>
   rowsOf(peer, kind === 'team' ? teamListName : userListName)

@@ -1,8 +1,8 @@
 /**
  * Charges uploads to quota *accounts*, such as `team:ID` for all that one team stores. It
  * implements the port `TeamQuotas` of the file handler, which knows users and *groups* (named sets
- * of files), but no teams. A team's group is named `COLLECTION:TEAM`. `counts` measures the usage
- * of each account, and keeps the results in its `ledger`.
+ * of files), but no teams. A team's group is named `COLLECTION:TEAM`. The class `Counts` measures
+ * the usage of each account, and keeps the results in its `ledger`.
  */
 import { segmentOfUser } from '../../files/reference.ts'
 import type { TeamQuota, TeamQuotas } from '../files/server/usage.ts'
@@ -28,7 +28,8 @@ const teamsCheckedMax = 32
 export function spacesOf(memberships: Memberships, counts: Counts | undefined): TeamQuotas {
   return {
     prepare: async group => {
-      // `quotaOfGroup` cannot wait, so a team that the ledger lacks is measured here first.
+      // `quotaOfGroup` is synchronous, and can only read the ledger. So a team that the ledger
+      // lacks is measured here first.
       await counts?.ledger.loaded
       const team = teamOfGroup(memberships, group)
       if (team !== undefined && counts?.ledger.get(`team:${team}`) === undefined)

@@ -1,11 +1,12 @@
 /**
- * Caches the login state in `localStorage`, for all tabs. It lets the app open offline, and keeps
- * it shut once the login is known to have ended. `LoginState` in `types.ts` explains the states.
+ * Caches the login state in `localStorage`, for all tabs. So the app can open offline while the
+ * login is active, and does not open once the login is known to have ended. `LoginState` in
+ * `types.ts` explains the states.
  *
  * One origin may have several apps whose clusters have the same name, and they must not share a
  * login. Say that Ada logs in at `/shop/` first, and then at `/club/`. The shop gets the *plain
  * key*, `dynamesh-session:CLUSTER`, and lists its URLs in the value. The club finds that key taken,
- * and gets a key that ends in its own URL.
+ * and gets a *URL key*, which ends in its own URL.
  *
  * A value that an earlier release has stored lists no URLs, so any app may take it over.
  */
@@ -81,12 +82,13 @@ export class LoginMemory {
     const { cluster } = account ?? server
     const key = this.#key(account)
     const otherUrls = urlsIn(fieldsOf(readItem(key) ?? '')).filter(other => other !== url)
-    // An ended login leaves its data on the device, so the facts about the server stay too.
+    // A login that has ended, unlike a sign-out, leaves the user's data on the device. So what is
+    // known of the server, such as its public key, is stored again with it.
     const serverFields = login === 'ended' && cluster ? server : { cluster }
     const urls = [...otherUrls.slice(1 - urlsMax), url].sort()
     const text = JSON.stringify({ ...serverFields, ...remembered, urls })
-    // A sign-out deletes the item. But a further app keeps an empty item under its own key, or
-    // `#key` could choose the plain key for it the next time.
+    // A sign-out deletes the item under the plain key, but leaves an empty item under a URL key.
+    // Without that item, `#key` could choose the plain key for this app the next time.
     const signedOutText = key === this.#urlKey ? '{}' : undefined
     writeItem(key, login === 'signed out' ? signedOutText : text)
 

@@ -107,9 +107,11 @@ class PageTeams implements Teams, TeamDependencies {
     if (this.rules.roles.size === 0) throw errorOf('no roles declared')
     const { foundedMax = Infinity } = this.rules.space ?? {}
     if (foundedMax === 0) throw errorOf('no founding')
-    // A new team's id contains the user's *generation*, an epoch number from her ticket
-    // (`../model/ids.ts`), so this waits for the ticket. If the device is offline at its first
-    // start, the wait ends with `error` set. The team is then founded with the first generation.
+    // Her ticket lets the user write to new teams whose ids begin with her hash and her
+    // *generation*, a number that the server can raise to end that right (`../model/ids.ts`). The
+    // generation comes with the ticket, so this waits for the ticket. If the device is offline at
+    // its first start, the wait ends with `error` set. The team is then founded with the first
+    // generation.
     await until(
       this.#ticketed,
       ({ isKnown, error }) => isKnown || error !== undefined,
@@ -174,9 +176,9 @@ class PageTeams implements Teams, TeamDependencies {
   }
 
   /**
-   * Sends a change as an action. An action normally waits for this device's earlier uploads, but
-   * removing another member need not. A change of the user's own rights does wait, because her
-   * uploads need those rights.
+   * Sends a change as an action. Only a change of the user's own membership waits for this device's
+   * earlier uploads, because those uploads need the rights that she has now. Any other change, such
+   * as removing another member, does not wait for them.
    */
   #send(input: Input): Promise<string> {
     const waitForFiles = 'user' in input && input.user === this.user

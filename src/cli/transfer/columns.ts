@@ -36,9 +36,9 @@ export class Columns {
   }
 
   /**
-   * Finds the column of the ids: the one that `--id` names, or else the first of the `usual` names
-   * that is a column and is not skipped. A column also counts under its new name from `--rename`.
-   * Returns `undefined` if there is none, or if the import makes new ids.
+   * Finds the column of the ids: the one that `--id` names, or else the first of the `usual` names,
+   * such as `id` and `_id`, that is a column and is not skipped. A column also counts under its new
+   * name from `--rename`. Returns `undefined` if there is none, or if the import makes new ids.
    */
   idAmong(columns: readonly string[], usual: readonly string[]): string | undefined {
     const { id, makesIds, skipped } = this.#choices
@@ -98,7 +98,10 @@ export class Columns {
     return name
   }
 
-  /** Finds `name` among `names`: exactly, or else as the only one that is equal after folding. */
+  /**
+   * Finds `name` among `names`. Without an exact match, it takes a name that differs only in case
+   * and separators (`#fold`), if there is just one such name.
+   */
   #match(name: string, names: readonly string[]): string | undefined {
     if (names.length === 0) return undefined
     if (names.includes(name)) return name

@@ -8,8 +8,9 @@ const byteOrderMarks = { 'utf-8': 'efbbbf', 'utf-16le': 'fffe', 'utf-16be': 'fef
 const markBytesMax = 3
 
 /**
- * Yields the text without its byte order mark, up to the first fault. Then it throws
- * `ERR_VALUE_MALFORMED` with the line of that fault.
+ * Yields the file's text without its byte order mark. A *fault* is a malformed byte sequence, or a
+ * zero byte that suggests UTF-16. At the first fault, this yields the text before it, and then
+ * throws `ERR_VALUE_MALFORMED` with the fault's line.
  */
 export async function* decodedChunks(
   chunks: AsyncIterable<Uint8Array>,

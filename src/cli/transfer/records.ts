@@ -4,15 +4,17 @@
  *
  *     {"list":"tasks","id":"milk","value":{"title":"Milk","done":false}}
  *
- * An entry may also have `conflicts`, which are the values of its fields that have lost to a
- * concurrent edit (*losers*). One that breaks its schema has `issues`.
+ * The value is usually an *entry*, which is an item of a typed collection. Its record may then also
+ * have `conflicts`, which are the values of the entry's fields that have lost to a concurrent edit
+ * (*losers*). If the entry breaks its schema, the record has `issues`.
  *
  * An import also takes a *plain row*, whose fields stand beside its id, as in
  * `{"id":"milk","title":"Milk"}`. It must tell such a row from the *wrapped* form above. That is
  * hard if a row has a column that is called `value`, and then the app's model decides.
  *
- * A value that is no entry has a `kind`, as in `dynamesh list --json`, and comes back byte for
- * byte. A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
+ * The record of a value that is no entry has the field `kind` (`json`, `text` or `bytes`), as in
+ * `dynamesh list --json`, and an import restores that value byte for byte. A key that is not two
+ * texts is given as `key`, in the form that `dynamesh keys` prints.
  */
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -138,7 +140,8 @@ const asBytes = (values: readonly Uint8Array[]): ExportedRecord => ({
 
 /**
  * Parses a *wrapped* record, which has its entry under `value`, as in an export. Returns
- * `undefined` for a plain row, like `{"id":"milk","title":"Milk"}`. Throws what is wrong.
+ * `undefined` for a plain row, like `{"id":"milk","title":"Milk"}`. For a malformed record, it
+ * throws an error that names the fault.
  */
 export function wrappedRecord(input: unknown, rules: RecordRules): ImportedRecord | undefined {
   if (kindOf(input) !== 'an object')
@@ -185,9 +188,9 @@ function isWrapped(fields: ReadonlyMap<string, unknown>, rules: RecordRules): bo
 }
 
 /**
- * True if an object without `list` is a wrapped record. `{"id":"may","value":310}` may be one whose
- * list was taken off, or a plain row with a column `value`. An object under `value` is taken for
- * the entry itself. Otherwise the model decides.
+ * True if an object without `list` is a wrapped record. `{"id":"may","value":310}` may be a wrapped
+ * record that leaves its list to `--list`, or a plain row with a column `value`. An object under
+ * `value` is taken for the entry itself. Otherwise the model decides.
  */
 function isWrappedWithoutList(fields: ReadonlyMap<string, unknown>, rules: RecordRules): boolean {
   const value = fields.get('value')

@@ -18,8 +18,11 @@
  * reference was deleted. The *unexplained* files were in an album before this device first looked,
  * and it has never seen a reference to them: their entries may still be on their way.
  *
- * A *history record* is the signed account of one change (`groups/history/`). It keeps the photo of
- * a deleted entry alive, and `needed` does not know of it. `relay/albums/README.md` has all rules.
+ * A *history record* is the signed account of one change (`groups/history/`). If it mentions the
+ * photo of an entry that has since been deleted, that photo must stay. `needed` does not read
+ * history records, so only the search finds such a photo. In most functions below, the variable
+ * `needed` is the set of files that the app's function has named. `relay/albums/README.md` has all
+ * rules.
  */
 import type { Album } from '../../relay-formats/album-port.ts'
 import { digestOfNames, type AlbumState } from '../../relay-formats/album.ts'
@@ -234,7 +237,7 @@ async function contentOf(
 ): Promise<AlbumContent> {
   const [listed, last] = await Promise.all([album.names(signal), album.lastStatement(signal)])
   // A statement that erases the album leaves out every file, whether or not an entry refers to it.
-  // So it releases none.
+  // It is therefore no evidence that a file is unused, and all listed files count as unreleased.
   if (last === undefined || last.isErased === true) return { relay, listed, unreleased: listed }
   const inLastStatement = new Set(last.needed)
   // The test tries two guesses of the unmarked files: those of the last statement, and those plus
@@ -251,7 +254,9 @@ interface Observation {
   readonly albums: readonly RelayAlbum[]
   readonly needed: ReadonlySet<string>
   readonly sources: ReadonlySet<string>
-  /** Is absent if the albums have just the needed files. */
+  /**
+   * Is absent if the sweep has skipped the search (`unchangedFiles`), and so has listed no album.
+   */
   readonly contents?: readonly AlbumContent[]
   readonly found?: StoredReferences | undefined
 }
@@ -266,6 +271,7 @@ async function remember(
 ): Promise<FileMemory> {
   let after: FileMemory | undefined
   const change = (stored: FileMemory | undefined): FileMemory => {
+    // A storage that was emptied has a new replica id, and begins with no memory.
     const before = stored?.replicaId === replicaId ? stored : undefined
     const inAlbums = contents && new Set(contents.flatMap(namesIn))
     const isStillRemembered = (name: string): boolean =>

@@ -24,10 +24,7 @@ const lingerMs = 1000
 const sendingMsMax = 10_000
 
 /**
- * A key that nobody writes, by which `hasSentAll` asks whether the peer's stored data has reached a
- * server. The sync state of the whole peer cannot tell that, because any failed call turns it to
- * `'refused'`. The sync state of one key reflects only the failed calls for that key, and this key
- * has none.
+ * A key that nobody writes, so no call for it has ever failed. `hasSentAll` says why it needs one.
  */
 const unwrittenKey = Uint8Array.of(0xff, 0xff, 0xff)
 
@@ -132,15 +129,19 @@ async function stopWhenSent(
 }
 
 /**
- * True if no write is unsent. The sync state alone does not tell: a failed call leaves it at
- * `'refused'`, whether or not anything is unsent.
+ * True if no write is unsent. An unsent write is either in the outbox, or in the peer's own
+ * replica, from which it has yet to reach a server.
  */
 async function hasSentAll(peer: Peer): Promise<boolean> {
   const unsent = await peer.outbox()
   const state = peer.sync().snapshot()
   if (state === 'saving' || unsent.length > 0) return false
   const { keys, hints } = peer.status()
+  // The outbox is empty, so only the replica is left to check. `keys` is the number of its keys.
   if (state === 'on the server' || keys === 0) return true
-  // The state may be that of a failed call. `unwrittenKey` gives the state of the replica alone.
+  // Any failed call turns the sync state of the whole peer to `'refused'`, even if all its data is
+  // on a server. The state of one key reflects only the failed calls for that key, so that of
+  // `unwrittenKey` tells about the replica alone. A hint would be a copy that is still to be
+  // delivered.
   return hints.length === 0 && peer.sync({ key: unwrittenKey }).snapshot() === 'on the server'
 }

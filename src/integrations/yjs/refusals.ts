@@ -5,8 +5,10 @@
  * refused write, the later edits would be stored, and yet nobody else could apply them. So when a
  * refusal has ended in whatever way, a `Doc` that has the edit is saved whole.
  *
- * A document is stored as a log of items (`log-items.ts`). An item of generation 0 holds edits, and
- * one of a higher generation holds a snapshot.
+ * A document is stored as a key and a *log*, which is a list of items (`log-items.ts`). An item of
+ * generation 0 holds edits, and one of a higher generation holds a snapshot. The key's value, the
+ * *manifest*, says which of the items are valid (`manifest.ts`). A *sync* is what connects one open
+ * `Doc` to that key and log.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
@@ -21,10 +23,10 @@ import type { DocDependencies } from './dependencies.ts'
 const fullRetryMs = 16_000
 
 export interface RefusalEvents {
-  /** True if the `Doc` may have the edits of this record. */
+  /** True if the `Doc` may have the edits of this item. */
   hasApplied(name: ItemName): boolean
   saveWhole(): void
-  /** The owners have refused a write of the document's key, which says which items count. */
+  /** The owners have refused a write of the document's manifest. */
   keyIsRefused(): void
   /** The log has as many items as the user's grant allows, so it needs a compaction. */
   logIsFull(): void
@@ -56,6 +58,7 @@ export class Refusals {
       const writes = this.#writes()
       const [first] = writes
       if (writes.some(isOfKey)) events.keyIsRefused()
+      // A refused manifest counts too, because the `Doc`'s items are valid only if it lists them.
       this.#mustSaveWhole ||= writes.some(write => isOfKey(write) || isInDoc(write))
       if (this.#refusedWith('ERR_LIST_FULL').length > 0) events.logIsFull()
       if (this.#refusedWith('ERR_MAX_KEYS').length > 0) this.#retryLater()

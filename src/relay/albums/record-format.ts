@@ -32,8 +32,9 @@ interface HeadFields extends Omit<AlbumRecord, 'files' | 'uploads' | 'borrowers'
 }
 
 /**
- * Caches the changes of each map of files. An upload commits twice, and its first commit changes no
- * file, so that commit need not compare them again.
+ * Caches the result of `changesSince` for each map of files. An upload stores the record twice:
+ * when it begins, and when its file is complete. The first time, only `uploads` has changed and the
+ * map of files is the same object, so the files need not be compared with the base again.
  */
 const knownChanges = new WeakMap<AlbumRecord['files'], { base: Base; changes: readonly Change[] }>()
 

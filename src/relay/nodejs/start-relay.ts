@@ -35,10 +35,10 @@ export interface Relay {
 }
 
 /**
- * Starts a relay for any number of clusters. It introduces the peers of a cluster to each other, and
- * forwards their encrypted traffic where WebRTC fails. It has no secret, and stores nothing
- * unless it has `mailboxes`. Rejects with `ERR_OPTIONS`, `ERR_LISTEN`, or an error of their storage,
- * such as `ERR_IO`.
+ * Starts a relay for any number of clusters. It introduces the peers of a cluster to each other,
+ * and forwards their encrypted traffic where WebRTC fails. It has no secret, and stores nothing
+ * unless it has `mailboxes`. Rejects with `ERR_OPTIONS`, `ERR_LISTEN`, or an error of the
+ * mailboxes' storage, such as `ERR_IO`.
  *
  * @example const relay = await startRelay({ port: 4310, origins: ['https://lists.example'] })
  */
@@ -105,6 +105,7 @@ async function mailboxesOf(
     {
       ...gateFor(settings, quota),
       addressOf: addressesBehind(settings.proxies),
+      // The traffic of files is counted apart from that of the mailboxes, so it has its own quota.
       filesGate: gateFor(settings, new ByteQuota(settings.limits, systemClock()))
     },
     systemClock(),

@@ -79,7 +79,10 @@ export class PushServer implements PushRoute {
   readonly refusals: Counts<Refusal> = new Counts()
   readonly deliveries: Deliveries
   readonly #dependencies: PushDependencies
-  /** A mutex for each mailbox's push record. Appends and posts to a push service never hold it. */
+  /**
+   * A mutex for each mailbox's record of subscribers. It is not held while edits are appended to
+   * the mailbox, nor while a push is posted to a push service.
+   */
   readonly #changes = new KeyedMutex<string>()
 
   constructor(dependencies: PushDependencies) {
@@ -115,6 +118,8 @@ export class PushServer implements PushRoute {
 
   async stop(timeoutMs: number): Promise<void> {
     await this.#changes.settled()
+    // The last deliveries may remove ended subscriptions from a record, so the changes are awaited
+    // once more afterwards.
     await this.deliveries.stop(timeoutMs)
     await this.#changes.settled()
   }

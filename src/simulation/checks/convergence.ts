@@ -4,8 +4,9 @@
  * and all peers see the same members and the same ring.
  *
  * The checks read each peer's disk, and its `ringPeer`, which is its protocol state. The cluster
- * knows the truth about three kinds of peers: the `departed` have left for good, the `vanished`
- * have done so without a word, and `strangers` have another configuration and must not get in.
+ * knows the truth about three kinds of peers: the `departed` have left for good, the `vanished` are
+ * gone for good without having told the others, and `strangers` have another configuration and must
+ * not get in.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoredRecord, WholeRecord } from '../../dynamo/core/versions/record.ts'

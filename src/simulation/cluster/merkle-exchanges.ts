@@ -52,7 +52,10 @@ export interface MerkleExchange {
   readonly sender: PeerId
   readonly receiver: PeerId
   readonly atMs: number
-  /** True if the receiver has asked for its partitions. Each then comes from only one co-owner. */
+  /**
+   * True if the receiver has asked for the copies of its partitions. It gets each partition from
+   * only one of the other owners.
+   */
   readonly isRefill: boolean
   /** The trees before the repair. */
   readonly root: MerkleNode
@@ -174,6 +177,7 @@ export class MerkleRecorder implements ClusterObserver {
       partitions: ours.partitions(prefix),
       sender: sideOf(ours.sum(prefix)),
       receiver: sideOf(theirs.sum(prefix)),
+      // The drawn tree ends at the partitions, and has only nodes with a partition that both own.
       children: (ours.isBelowPartitions(prefix) ? [] : ours.children(prefix))
         .filter(child =>
           ours.partitions(child).some(each => ours.partitions(prefix).includes(each))

@@ -19,8 +19,9 @@ const kinds = Object.values(rowKinds)
 const firstBytes = new Set(kinds.map(kind => kind.charCodeAt(0)))
 
 /**
- * Calls `onCommit` with each commit, before its writer learns of it. The storage is patched in
- * place, so a peer without a backup pays nothing. Returns the function that removes the patch.
+ * Calls `onCommit` with each commit, before its writer learns of it. It does so by replacing the
+ * storage's `write`, so a peer without a backup runs no extra code for a commit. Returns the
+ * function that puts the original `write` back.
  */
 export function watchCommits(
   storage: Storage,
@@ -86,8 +87,10 @@ export interface SentBlocks {
 }
 
 /**
- * Sends the rows of the snapshot that begins after the segment `from`. Rows are collected into
- * *blocks*, each block is encrypted as a *frame*, and several frames make one object in the bucket.
+ * Uploads the rows of a snapshot. Each server writes its backup as one *stream* of snapshots and
+ * segments. `stream` is the number of that stream, and the snapshot begins after its segment
+ * `from`. Rows are collected into *blocks*, each block is encrypted as a *frame*, and several
+ * frames make one object in the bucket.
  */
 export async function sendBlocks(
   sealed: SealedBucket,

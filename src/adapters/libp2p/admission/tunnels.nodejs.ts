@@ -3,11 +3,9 @@
  * server, but a load balancer hands its WebSocket to any of them. So the tab names the peer in the
  * query: `/mesh/?to=12D3Koo…`.
  *
- * The server in the middle only passes bytes on. The tab's handshake is with the server that it has
- * named. That server also applies the limits for pending connections, and ends the socket.
- *
- * Say that Ada's tab dials server B, and the balancer hands the socket to server A. A's WebSocket
- * listener sees B's id in the query, connects to B, and pipes the bytes both ways.
+ * Say that Ada's tab dials server B, and the balancer hands the socket to server A. A sees B's id
+ * in the query, connects to B, and only pipes the bytes both ways. The tab's handshake is with B.
+ * So it is B that applies the limits for pending connections, and closes a socket that breaks them.
  */
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'

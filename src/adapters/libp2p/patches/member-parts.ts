@@ -1,7 +1,8 @@
 /**
  * The private libp2p APIs that only members use. `private-parts.ts` says how they are checked, and
  * what *required* and *optional* mean. They are listed apart, so that a client's bundle does not
- * include them.
+ * include them. In each entry, `members` are the private properties and methods that are used. A
+ * *stranger* is a peer that is not authenticated yet.
  */
 import type { Part } from './private-parts.ts'
 

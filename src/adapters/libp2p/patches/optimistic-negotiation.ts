@@ -21,7 +21,8 @@ interface Upgrader {
 }
 
 /**
- * A libp2p service that makes the handshake of Noise leave together with the proposal to use it.
+ * A libp2p service that sends the first message of the Noise handshake together with the proposal
+ * to use Noise.
  */
 export function optimisticEncryption(components: { readonly upgrader: unknown }): object {
   const upgrader = optionalPart<Upgrader>(optionalParts.upgrader, components.upgrader)

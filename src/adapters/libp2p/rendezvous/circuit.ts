@@ -23,14 +23,14 @@ import { cutBytes, isCut, windowBytes } from '../../../relay-formats/rendezvous.
 export interface CircuitOptions {
   readonly clock: Clock
   readonly queue: FairQueue
-  /** Sends ahead of the queue. */
+  /** Sends a frame to the relay without waiting in `queue`. It is used for credit. */
   readonly send: Send
   /** Called again and again while a slow transfer makes progress, in either direction. */
   moved(): void
 }
 
 /**
- * The signs by which this end knows that a transfer is under way:
+ * A *leg* is a stage in which a transfer can be under way. This end recognises each by a sign:
  * - `incoming`: a chunk has arrived here, and more are expected.
  * - `queued`: bytes of this circuit wait in the socket's queue.
  * - `forwarded`: the other end gives credit early, so it is still receiving this end's bytes.

@@ -42,7 +42,11 @@ export class DownloadLimiter {
   readonly #readers = new Map<Reader, ReaderDownloads>()
   readonly #stallMs: number
 
-  /** After `idleTimeoutMs`, a download that has stalled is aborted. */
+  /**
+   * `idleTimeoutMs` is the time after which `downloads.ts` aborts a download that nobody reads. A
+   * stall is detected within half of that time, so waiting requests are refused before the open
+   * downloads are aborted.
+   */
   constructor(idleTimeoutMs: number) {
     this.#stallMs = Math.min(stallMsMax, idleTimeoutMs / 2)
   }

@@ -12,7 +12,7 @@ import type { Invocation } from '../../shell/invocation/command.ts'
 import { readTextFile } from '../../shell/terminal/text-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 
-/** The longest file of a context: its base64url text, and white space around it. */
+/** The most bytes that are read from `--context-file`. It allows for base64url and white space. */
 const contextTextBytesMax: number = 4 * contextTokenBytesMax
 
 const encoder = new TextEncoder()
@@ -38,9 +38,9 @@ export function listArgument(invocation: Invocation): Uint8Array {
 
 /**
  * The bytes of a typed key. It takes the forms that `keyText` prints: plain text, `hex:00ff`, a
- * JSON string, and `["list","item"]`. `["list",""]` is a list's key prefix, and counts only with
- * `isPrefix`. Text that merely begins like one of those forms, as `[draft]` does, is the key
- * itself.
+ * JSON string, and `["list","item"]`. Text that merely begins like one of those forms, as `[draft]`
+ * does, is the key itself. So is `["list",""]`, unless `isPrefix` is true: it then gives the prefix
+ * of that list's keys. `what` names the argument in an error.
  */
 export function typedKey(text: string, what: string, isPrefix = false): Uint8Array {
   const typed = typedBytes(text, what, 'write it as hex: and hexadecimal digits')

@@ -1,6 +1,7 @@
 /**
  * Finds the *restore point* that a command's flags name: a point in time of the continuous backup.
- * The command reads the backup's bucket by itself.
+ * The command reads the backup's bucket directly. A running server only tells it how to reach that
+ * bucket.
  */
 import { backupSettingsOf } from '../../../app/server/backup/options.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -24,8 +25,8 @@ export interface OpenRestorePoint {
 
 /**
  * Asks the server that runs on --data for its backup, if there is one. The result tells how to read
- * that backup. The server first uploads what is due. `damaged` names objects of the backup that a
- * check has found damaged, and makes the server upload a new snapshot too.
+ * that backup. The server first uploads its pending changes. `damaged` names objects of the backup
+ * that a check has found damaged, and makes the server upload a new snapshot too.
  */
 export async function runningBackup(
   invocation: Invocation,
@@ -36,6 +37,7 @@ export async function runningBackup(
   try {
     return await (await localAccess(invocation, terminal)).backup(damaged)
   } catch (error) {
+    // Either no server answers in that folder, or it is of an older release without this operation.
     if (isStoreError(error) && /^ERR_(NETWORK|WIRE_UNSUPPORTED)$/.test(error.code)) return undefined
     throw error
   }

@@ -4,8 +4,8 @@
  * comparison. So if Ada edits an entry between the plan and the write, her edit is merged, and not
  * overwritten.
  *
- * A shared Yjs *document* is a key and a *log*, which is a list of its edits. Only a deleted
- * document comes back.
+ * A shared Yjs *document* is a key and a *log*, which is a list of its edits. An undo brings back a
+ * document that was deleted, and leaves one that still exists as it is.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { restoredKey } from '../../../store/support/restore-mark.ts'
@@ -279,6 +279,8 @@ function editedBack(
   const readable = now.filter(
     sibling => sibling.value !== undefined && format.read([sibling]).error === undefined
   )
+  // `base` is the state on which the edit is made: the entry's present readable values, or the
+  // backup's if it has none.
   const base = readable.length === 0 ? backedUp : readable
   const areAllReadable = readable.length > 0 && readable.length === valuesOf(now).length
   try {

@@ -48,9 +48,9 @@ export const restoresToldMax = 32
  * Most siblings that a replica holds of one key, whether they came by puts or from other replicas.
  * Further ones stay with the peer that sends them, until a put has merged some. A replica with over
  * half this number may already have refused siblings, which a reader would miss. A get then fails
- * with `ERR_TOO_MANY_SIBLINGS`, and gives the values to merge. To reach that half, 256 sets of
- * peers must be cut off from each other, and each write the key 64 times without reading it.
- * (*wire*)
+ * with `ERR_TOO_MANY_SIBLINGS`, and gives the values to merge. That is rare, because ordinary puts
+ * stop at 64 siblings (`siblingsMax`). It takes 256 sets of peers that are cut off from each other,
+ * each of which writes the key 64 times without reading it. (*wire*)
  */
 export const heldSiblingsMax = 32_768
 /**
@@ -90,8 +90,8 @@ export const feedItemsMax = 512
 /** Bytes to which the items of one page unpack; a page with more is refused. (*wire*) */
 export const feedUnpackedBytesMax: number = 4 * 1024 * 1024
 /**
- * Bytes of live pages that a watcher is sent before it must ask again. So a slow link or reader
- * gets no queue.
+ * Bytes of live pages that a watcher is sent before it must ask again. This keeps pages from piling
+ * up for a slow link or reader.
  */
 export const feedLeaseBytes: number = 512 * 1024
 /** Bytes that a cached copy is charged beside its key and its record. */
@@ -137,8 +137,9 @@ export const unsentStepsMax = 256
  */
 export const retainedStepsMax = 16
 /**
- * Elements and keys of one entry that a retained write remembers as its user's own change. A
- * rebase after a restore leaves out older removals.
+ * After a restore, a device may have to apply its user's own changes of an entry again, to the
+ * restored value. This is how many changed elements and keys of the entry's earlier acknowledged
+ * writes it remembers for that. Older removals are not applied again.
  */
 export const retainedChangeLeavesMax = 512
 /**
@@ -293,15 +294,15 @@ export const requestsPerSecondDefault = 20_000
 /** Bytes of keys and values that such a client writes in a second; past it the same happens. */
 export const writtenBytesPerSecondDefault: number = 32 * 1024 * 1024
 /**
- * Keys and lists that such a client watches. A server holds twice as many of each for it, and
- * further ones poll.
+ * Keys and lists that such a client watches. A server holds twice as many subscriptions of each
+ * kind for it, because a subscription may outlast its watch. Further watches poll.
  */
 export const watchesDefault = 8192
 /** Clients that are connected to one peer. They do not count among its other connections. */
 export const clientsMax = 4096
 /**
- * Clients of other servers that use the keys of one peer; past it further ones dial that peer
- * themselves.
+ * Clients that one peer serves through other servers, which are their gateways; past it further
+ * ones dial that peer themselves.
  */
 export const forwardedClientsMax = 65_536
 /**
@@ -310,8 +311,9 @@ export const forwardedClientsMax = 65_536
  */
 export const forwardedIdleMs = 300_000
 /**
- * Revocations that a peer remembers. It forgets none before every client's ticket of that time has
- * expired. An operator's ticket can last longer, so give a `lifetimeMs` to operators that store
+ * Revocations that a peer remembers. Past it the oldest is forgotten, but only once the tickets
+ * that clients had at the time of that revocation have expired, so a revoked client stays out. An
+ * operator's ticket can last longer than a client's, so give a `lifetimeMs` to operators that store
  * nothing.
  */
 export const revocationsMax = 16_384
@@ -327,7 +329,10 @@ export const cutoffsMax = 65_536
 export const cutoffGraceMs = 3000
 /** Revocations in one message. */
 export const revocationBatchMax = 256
-/** Parts of the list of revocations that are compared separately. */
+/**
+ * Hash buckets into which the revocations are divided, so that two peers can compare them bucket by
+ * bucket.
+ */
 export const revocationBranches = 64
 /** Longest message of a refusal in UTF-8 bytes. (*wire*) */
 export const refusalBytesMax = 2048
@@ -423,13 +428,13 @@ export const graveBatchMax = 256
  */
 export const lateRepliesMax = 256
 /**
- * Memory of a storage's filter of keys. With more keys it fills up, and more absent rows are looked
- * up in the engine.
+ * Bytes of a storage's Bloom filter of its keys, which tells that a row is absent without a lookup
+ * in the database. With too many keys the filter fills up, and more absent rows are looked up.
  */
 export const keyFilterBytesMax: number = 16 * 1024 * 1024
 /**
- * Rows that may change ahead of the scan that builds a storage's filter of keys. With more, the
- * scan is given up and repeated later.
+ * Rows that may be written while a scan builds that Bloom filter, among those that the scan has not
+ * reached yet. With more, the scan is given up and repeated later.
  */
 export const keyFilterChangesMax = 262_144
 /**

@@ -8,7 +8,10 @@ import { concatBytes, equalBytes, toMapKey } from '../bytes/bytes.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'
 
-/** Rights to the keys under `prefix`. An empty prefix stands for all keys except the accounts. */
+/**
+ * Rights to the keys under `prefix`. An empty prefix stands for all keys, except those of the
+ * users' login accounts (`accountsPrefix`).
+ */
 export interface Grant {
   readonly prefix: Uint8Array
   readonly read: boolean
@@ -16,8 +19,8 @@ export interface Grant {
   /** The most items that each list under the prefix may have. */
   readonly itemsMax?: number
   /**
-   * If set, `prefix` is a whole key rather than a path, because `a/b` and `['a', 'b']` have the
-   * same path.
+   * If set, the grant covers exactly one key, and `prefix` has that key's bytes. A path could not
+   * name one key, because the plain key `a/b` and the item `['a', 'b']` have the same path.
    */
   readonly exact?: true
   /** If set, `write` covers only the items whose ids have this author suffix, such as `~ada`. */

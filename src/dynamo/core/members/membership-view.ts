@@ -8,10 +8,12 @@
  * place; a merge gives the next view.
  *
  * A member that has left or was evicted is *gone*, and its record is a *departure*. A view
- * remembers the last {@link goneMembersMax} departures. Each has a number (`ending`), one above the
- * highest that its issuer knew, so peers that have compared views forget the same ones. If Ada is
- * cut off for so long that the others have forgotten Ben's departure, her old record of Ben brings
- * him back into their views. He then counts as a member until he is evicted again.
+ * remembers the last {@link goneMembersMax} departures. Whoever signs a departure gives it a number
+ * (`ending`), one above the highest that it knows. Departures are forgotten in an order that
+ * follows from their records alone (`isForgottenBefore`), so peers that have compared views forget
+ * the same ones. If Ada is cut off for so long that the others have forgotten Ben's departure, her
+ * old record of Ben brings him back into their views. He then counts as a member until he is
+ * evicted again.
  *
  * To compare large views cheaply, the records are spread over hash buckets, called *branches*.
  *
@@ -90,7 +92,10 @@ export class MembershipView {
     return this.#hashes.branchDigests(count)
   }
 
-  /** The records of the branches among `count` whose bits are set. */
+  /**
+   * Divides the view into `count` branches, and returns the records of the selected ones. `bits`
+   * has one bit for each branch.
+   */
   inBranches(bits: Uint8Array, count: number): readonly MemberRecord[] {
     const branches = (this.#branches ??= Uint8Array.from(this.#sorted, branchOf))
     return this.#sorted.filter((_, place) =>

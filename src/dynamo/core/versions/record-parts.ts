@@ -9,8 +9,8 @@
  *
  * Say that Ada sends Ben three parts, and the second is lost. If Ben merged the last, he could drop
  * an old value whose successor was in the lost part. So a replica accepts the last part only if it
- * has the values of all siblings that remain ({@link mergeHeld}). Thus nothing has to be
- * reassembled, and the size of a message does not limit the size of a record.
+ * has the values of all siblings that would remain after the merge ({@link mergeHeld}). Thus
+ * nothing has to be reassembled, and the size of a message does not limit the size of a record.
  */
 import { covers } from './causal-context.ts'
 import { mergeRecords, type Sibling, type StoredRecord, compareValues } from './record.ts'
@@ -19,8 +19,8 @@ import { siblingsAlone } from './record-values.ts'
 import { sizesOnly } from './record-excerpts.ts'
 
 /**
- * Upper bound on a sibling's encoded overhead, charged again for each superseded write that it
- * lists.
+ * Upper bound on the encoded size of a sibling without its value. A sibling also lists the writes
+ * that it has superseded, and the same size is counted for each of those.
  */
 const siblingBytes = 64
 

@@ -71,9 +71,11 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     if (!admission.mayStart()) return this.#timer.after(admission.waitMs())
     const candidates = expectedAmong(routing, this.#allCoOwners())
     const coOwners = this.#withoutQuiet(candidates)
-    // The pause is a round divided by the number of co-owners, and the quiet ones count too.
-    // Otherwise the pauses would grow as one co-owner after the other becomes quiet, and the last
-    // one would wait several rounds for its turn. With at most one left, the pause is a round.
+    // Each co-owner should get one turn in a round, so the pause is a round divided by their
+    // number. That number includes the quiet co-owners. Otherwise the pauses would grow as one
+    // co-owner after the other becomes quiet, and the last one would wait several rounds for its
+    // turn. If at most one co-owner is not quiet, nobody waits behind this comparison, so the pause
+    // is a whole round.
     const comparisonsPerRound = coOwners.length > 1 ? candidates.length : 1
     const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / comparisonsPerRound)
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
@@ -133,8 +135,8 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     const markShared = this.dependencies.unshared.checkpoint(peer)
     const root = this.#rootOfFullReplica()
     this.#agreedRoots.take(peer)
-    // `lacking` has the subtrees that the co-owner lacks, and `later` the partitions left
-    // uncompared.
+    // `found.lacking` has the subtrees in which the co-owner lacks copies, and `found.later` has
+    // the partitions that were not fully compared.
     let found = yield* this.#compare(peer)
     const seen = new Set(found.lacking.map(nameOf))
     if (found.status === 'ok' && seen.size > 0) {
@@ -153,7 +155,8 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     const persistent = found.lacking.filter(difference => seen.has(nameOf(difference)))
     if (persistent.length === 0) {
       // Any differences were only writes under way, so the co-owner holds the copies that are here.
-      // `absence` notes that, to know which copies could be fetched again after a long absence.
+      // `absence` records that. If this peer returns from a long absence with a value that the
+      // co-owner once held and now lacks, it can conclude that the value was deleted.
       if (isComplete) absence.heldBy(peer, sharedPartitions(routing, peer))
       return
     }

@@ -7,8 +7,9 @@
  * then it lacks each key for which this peer holds a *hint*, a row which says that the key must
  * still be delivered to that owner.
  *
- * Say that Ada and Ben own a partition, and anti-entropy has found all of Ada's copies at Ben. Then
- * Ben goes offline, and Ada writes one key and stores a hint for him. That one key is only here.
+ * Say that Ada's peer, which is this one, and Ben's peer own a partition, and anti-entropy has
+ * found all of Ada's copies at Ben. Then Ben goes offline, and Ada writes one key and stores a hint
+ * for him. That one key is only here.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberStatus } from '../../core/members/member-status.ts'
@@ -64,18 +65,20 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
       const partition = partitionOfKey(ring, key)
       const others = otherOwners[partition] ?? []
       const hasHintFor = (peer: PeerId): boolean => hints.find(peer, key) !== undefined
-      // `others` are the owners that have the partition. If there are none, the whole partition is
-      // counted below. Otherwise the key is only here in two cases. In the first, this peer holds a
-      // hint for each of `others`, so none of them has the key. In the second, the ring has
-      // changed, and the key's hints are all still for former owners. Nothing is known then of the
-      // current owners.
+      // `others` are the owners that are known to have the partition. If there are none, the whole
+      // partition is counted below, so this key must not be counted twice. Otherwise the key is
+      // only here if this peer holds a hint for each of `others`. It also counts as only here if
+      // none of its hints is for a current owner. The ring has then changed since the write, and it
+      // is not known whether the new owners have the key.
       return (
         others.length > 0 && (others.every(hasHintFor) || !ring.owners(partition).some(hasHintFor))
       )
     }
     const hinted = new Map([...hints.targets.values()].flatMap(target => [...target.hints]))
     const onlyHere = [...hinted].filter(([name, { key }]) => !counted.has(name) && isOnlyHere(key))
-    // The count is the open puts, the hinted copies, and the partitions that no other owner has.
+    // The count adds up the puts that this peer is still coordinating, the hinted keys that are
+    // only here, and the keys of the partitions that no other owner has. A partition that seems
+    // empty counts as one record if an unfinished or failed write may have left a key in it.
     let count = coordinator.open.size + onlyHere.length
     for (const [partition, others] of otherOwners.entries())
       if (others.length === 0 && !index.isSurelyEmpty(partition))
@@ -92,9 +95,11 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
     const owners = routing.ring().owners(partition)
     const others = owners.filter(owner => owner !== self)
     const durable = others.filter(owner => routing.isDurable(owner))
-    // A peer that no longer owns the partition transfers it to the owners. The transfer's plan
-    // lists, as `waiting`, the owners that have yet to confirm the partition. So once that plan is
-    // complete, or the transfer is over, an owner that is not listed has confirmed it.
+    // A peer that no longer owns the partition transfers it to the owners. Each pass of the
+    // transfer first makes a plan, which lists as `waiting` the owners that have yet to confirm the
+    // partition. While the plan is being made, an owner may merely not be listed yet. Once the plan
+    // is complete, or the transfer is over, an owner that is not listed has confirmed the
+    // partition.
     const isGivenAway =
       !owners.includes(self) &&
       (!transfer.isRunning || transfer.pass.isPlanned || status === 'left')

@@ -3,17 +3,18 @@
  * leave.
  *
  * A peer measures how long requests wait for its own disk, event loop and processor. While at most
- * one in a hundred exceeds the target, the background rate grows a little every half second.
- * Otherwise it is halved, as in TCP congestion control. Without requests it doubles.
+ * one in a hundred waits longer than the *target* (`foregroundTargetMs`), the background rate grows
+ * a little every half second. Otherwise it is halved, as in TCP congestion control. Without
+ * requests it doubles.
  *
- * The unit of work is a record; large records count more. Work under way is never stopped, but an
- * excess delays the next start. A minimum rate lets every join finish, even on a machine that is
- * too slow for its requests alone.
+ * The unit of work is a record; large records count more. A minimum rate lets every join finish,
+ * even on a machine that is too slow for its requests alone.
  *
  * The rate feeds a token bucket, the *allowance*. Background work waits in `acquire` until that is
  * positive, and then reports its cost to `spend`.
  *
- * Work may cost more than was left. The allowance then becomes negative, which is the *excess*.
+ * Work under way is never stopped, so it may cost more than was left. The allowance then becomes
+ * negative. That debt is the *excess*, and it delays the next start.
  */
 import {
   backgroundRecordsPerSecondMax,

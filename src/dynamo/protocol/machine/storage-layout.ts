@@ -1,7 +1,8 @@
 /**
  * The keys of a peer's storage. The first letter tells the kind of row:
  *
- * - `m`: meta rows, by name. `z` has second copies of some of them.
+ * - `m`: meta rows, by name. `z` has spare copies of the irreplaceable ones, such as the seed of
+ *   the peer's key.
  * - `r`: the replica's records, by key. `x` has their large values, by key and dot.
  * - `t`: the hashes of those records, by ring position and key.
  * - `s`: Merkle hashes, by partition.
@@ -11,8 +12,9 @@
  * - `v`: member records, by peer id.
  * - `l`: the change logs of followed lists.
  *
- * The store has five more: `k` for cached copies, `c` for the cursors of cached lists, `o` for the
- * outbox, `a` for the dots of its last edits in format 2, and `n` for new rows during a migration.
+ * The store has five more: `k` for cached copies (`kept`), `c` for the cursors of cached lists, `o`
+ * for the outbox, `n` for new rows during a migration (`draft`), and `a` (`edit`). Format 2 kept an
+ * `a` row for each CRDT value that a device had edited. Those rows are only deleted.
  *
  * A change of any row is a new format: see `dynamo/core/stored-format.ts`.
  */

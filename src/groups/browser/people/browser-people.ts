@@ -72,8 +72,10 @@ class BrowserPeople implements PeopleHooks {
   }
 
   describe(record: GroupRecord): ReturnType<PeopleHooks['describe']> {
-    // `isAwaited` marks a guest who accepted her invitation just as the link changed. The roster
-    // has no link for her yet, but an owner's next visit lists her, so she is not shown as removed.
+    // Say that Ben accepts his invitation just as Ada, the owner, replaces the group's link. Her
+    // new roster has no link for him, so his device marks him as removed. But that roster shows his
+    // invitation as open, so an owner will add him when she next opens the group. `isAwaited` marks
+    // this case, in which Ben is not shown as removed.
     const { isRemoved, isAwaited } = membershipOf(record).link
     return {
       isOwner: isOwner(record),
@@ -92,14 +94,16 @@ class BrowserPeople implements PeopleHooks {
   }
 
   /**
-   * Resolves to the id of a known group that has moved on from `invite`. Ben may tap an old link in
-   * a chat, and must get his group, and not a second copy of it.
+   * Resolves to the id of the group on this device of which `invite` is an outdated link, if there
+   * is one. Ben may tap an old link in a chat, and must get his group, and not a second copy of it.
    */
   async successorOf(invite: Invite): Promise<string | undefined> {
     const findSuccessor = async (): Promise<string | undefined> =>
       (await this.host.groups.read()).find(group => hasLeft(group, invite))?.id
     const known = await findSuccessor()
     if (known !== undefined) return known
+    // The stored group may be even further behind than `invite`. Its rosters then tell whether
+    // `invite` has been replaced too.
     const hasFollowed = await this.#followTowards(invite)
     return hasFollowed ? findSuccessor() : undefined
   }
@@ -109,6 +113,8 @@ class BrowserPeople implements PeopleHooks {
    * false if this device has no such group.
    */
   async #followTowards(opened: Invite): Promise<boolean> {
+    // Each link has a cluster name of its own. Another link may precede `opened` if both go back to
+    // the same first cluster, or if `opened` claims to replace it.
     const mayPrecedeOpened = (invite: Invite): boolean =>
       invite.cluster !== opened.cluster &&
       ((invite.firstCluster ?? invite.cluster) === opened.firstCluster ||

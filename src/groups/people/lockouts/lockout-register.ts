@@ -31,8 +31,9 @@ interface RequestList {
   readonly requests: Requests
 }
 
-/** The most requests that the register holds, and that an owner's device stores. */
+/** The most requests that the register holds. */
 const requestsMax = 16
+/** The most requests that an owner's device stores. */
 const knownRequestsMax = 64
 
 const isRequestList = objectOf<RequestList>({
@@ -56,8 +57,8 @@ export async function postRequest(
   group: KnownGroup,
   own: LockoutRequest
 ): Promise<void> {
-  // This replaces her earlier request. If she has locked out twice, the new key of the first
-  // request is among her `keys` by now.
+  // The request replaces this person's earlier one. That may name another new key: if Ada has lost
+  // a second device, the new key of her first request is one of her own `keys` by now.
   const isOwn = ({ newId }: LockoutRequest): boolean =>
     newId === own.newId || membershipOf(group).keys.some(({ id }) => id === newId)
   await changeRequests(host, group, found =>

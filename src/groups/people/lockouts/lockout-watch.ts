@@ -19,8 +19,9 @@ import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
- * The time between two reads of the requests. A stolen device can write markers too, so `min`
- * limits the reads that a thief can cause. `max` is the polling interval.
+ * The time between two reads of the requests. Each write of the marker causes a read, and a stolen
+ * device can write the marker too. So after a read the page pauses for `min`. `max` is the polling
+ * interval.
  */
 const readEveryMs = { min: 5000, max: 300_000 } as const
 const markerText = 'a lockout waits'
@@ -51,8 +52,8 @@ function hasViewers(group: KnownGroup): boolean {
 }
 
 /**
- * Collects the requests while an owner's peer runs. It ends when `stopped` aborts, or when the group
- * has another link.
+ * Collects the requests while an owner's peer runs. `started` is the group as it was when the peer
+ * started. This ends when `stopped` aborts, or when the group has another link.
  */
 export async function watchRequests(
   host: PeopleHost,

@@ -29,7 +29,8 @@ type BannerProps = EditsProps & { readonly onSave: (file: Blob) => void }
 
 /**
  * Lists the edits that the group never got, if there are any, and lets the user discard them.
- * `describe` says what an edit does, or hides it with `undefined`. `onSave` gets the file for an owner.
+ * `describe` says what an edit does, or hides it with `undefined`. `onSave` gets a file with the
+ * edits, which the user can send to an owner.
  *
  * @example const banner = <UnsentEditsBanner group={group} describe={edit => edit.text} onSave={file => open(URL.createObjectURL(file))} />
  */
@@ -68,8 +69,9 @@ interface ReviewProps extends EditsProps, Closable {
 }
 
 /**
- * Lets an owner choose which `edits` of a `file` to accept. They come from `groups.people.readEdits`.
- * An edit for which `describe` returns `undefined` is neither shown nor accepted.
+ * Lets an owner choose which `edits` of a `file` to accept. `groups.people.readEdits` reads the
+ * edits from the file. An edit for which `describe` returns `undefined` is neither shown nor
+ * accepted.
  *
  * @example const review = async (file: Blob) => <ReviewEditsDialog group={group} file={file} edits={await groups.people.readEdits(group.id, file)} describe={edit => edit.text} onClose={close} />
  */

@@ -90,8 +90,9 @@ const innerListener = {
 }
 const lockedRetryMs = 200
 /**
- * For this long after a start, the storage pauses its work in favour of new connections. All tabs
- * have reconnected by then.
+ * For this long after a start, the storage pauses its scans and commits while new connections wait
+ * to be accepted. Otherwise a health check could wait for seconds behind the reconnecting tabs. All
+ * tabs have reconnected by the end of this time.
  */
 const givingWayMs = 120_000
 
@@ -141,8 +142,9 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     await opened.writeLabel()
     if (backupStart && stores) backup = await startBackup(peer, backupStart, folder)
     else await recordBackupGap(peer, message => logger.warn(message))
-    // A returning machine connects to the others as late as possible. They send it writes at once,
-    // and those have to wait until the app has given this peer its model.
+    // Once a returning machine connects, the others send it writes at once. It cannot take them
+    // until the app has given this peer its model, which happens after this function. So it
+    // connects as late as possible, to keep the wait of those writes short.
     await connect?.()
     const island = islandMs === undefined ? undefined : await allowIslandMode(peer, islandMs)
     // After a restore, the tickets that were issued before it are invalidated. That takes a read of

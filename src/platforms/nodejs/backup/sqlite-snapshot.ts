@@ -5,9 +5,9 @@
  * If the database has a write-ahead log, SQLite's online backup disturbs no writer, and is used.
  * Without that log, even a short read lock can make a write of the app fail with "database is
  * locked". So a database without the log is copied as a plain file, without a lock, and the copy
- * counts only if nothing was written meanwhile. If SQLite cannot read the file, because it is
- * encrypted, its logs are copied with it. The result is what a crash would leave, from which SQLite
- * recovers.
+ * counts only if nothing was written meanwhile. An encrypted database, which SQLite cannot read
+ * here, is always copied as a plain file, together with whichever of the files in `logSuffixes` lie
+ * beside it. Such a copy is what a crash would leave, and SQLite recovers from that.
  */
 
 /** The files that SQLite keeps beside a database. */

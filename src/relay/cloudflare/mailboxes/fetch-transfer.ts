@@ -14,7 +14,11 @@ declare const FixedLengthStream: new (bytes: number) => TransformStream<Uint8Arr
  * and the client may then miss that answer.
  */
 const lingerMs = 2000
-/** A larger answer is streamed, so that it counts as held memory until the client has taken it. */
+/**
+ * An answer with more bytes is streamed in writes of this size. The relay limits the memory that
+ * requests hold, and counts an answer until `answer` resolves. With a stream, that is only when the
+ * client has taken the bytes.
+ */
 const writeBytesMax = 64 * 1024
 
 export class FetchTransfer extends Transfer {
@@ -29,6 +33,9 @@ export class FetchTransfer extends Transfer {
     this.#body = request.body?.getReader()
   }
 
+  /**
+   * Resolves only once `linger` has ended, so that no answer goes out while the body is arriving.
+   */
   get response(): Promise<Response> {
     return this.#bodyDrained.promise.then(() => this.#response.promise)
   }

@@ -63,9 +63,10 @@ export function rightsLost(
 }
 
 /**
- * Chooses a fallback when no tab has given a valid ticket with all rights of the `held` one.
- * `preferred` is the ticket from the tab whose login the peer uses, and `others` are from the other
- * tabs. Returns `undefined` if none should be taken.
+ * Chooses the next best ticket when no tab has given a valid ticket with all rights of the `held`
+ * one. Tabs may have different logins, and the peer acts under that of one tab. `preferred` is the
+ * ticket from that tab, and `others` are from the other tabs. Returns `undefined` if none should be
+ * taken.
  */
 export function nextBest<Ticket extends Candidate>(
   held: Candidate | undefined,

@@ -66,12 +66,18 @@ export interface Started {
   readonly mailboxes: Mailboxes | undefined
   /** Releases listeners and timers outside the driver. */
   readonly release: () => void
+  /** The secret bytes of the peer's key. A storage that reopens empty gets them again. */
   readonly seed: Uint8Array
+  /** The peer ids that this storage had before its present one. */
   readonly formerIds: readonly string[]
+  /** Set if the storage was empty at the start, and says whether it was new or emptied. */
   readonly startedEmpty: PeerStatus['startedEmpty']
   /** True for a storage that knows of other members. */
   readonly hasMetOthers: boolean
-  /** Resolves when all keys in storage are known; a large store is not waited for. */
+  /**
+   * Resolves when the peer has indexed all keys in its storage. The start of a large store does not
+   * wait for that.
+   */
   readonly indexed: Promise<void>
   /** Resolves when the storage becomes unusable and must be reopened. */
   readonly storageGone: Promise<StoreError>
@@ -100,9 +106,9 @@ export class Lifecycle {
   readonly persistence = new Persistence(() => this.run)
   readonly stopReason = new StopReason()
   /**
-   * The tabs that keep unsent work outside the outbox, such as files. Each kind of such work is a
-   * *part*, and each tab is here as a function that asks its parts. A sign-out asks how much of
-   * that work would be lost.
+   * A *part* is a component of a tab that keeps unsent work outside the outbox, such as the queue
+   * of file uploads. For each tab with parts, this set has the function by which the peer questions
+   * them. A sign-out uses it to learn how much of that work would be lost.
    */
   readonly tabsWithParts = new Set<AskParts>()
   /** The peer's id at its start. A later run may have another. */

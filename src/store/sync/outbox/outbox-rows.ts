@@ -12,7 +12,7 @@
  *
  * - A new entry can replace earlier ones of its key (`coalescing.ts`). The commit that stores its
  *   row also deletes theirs.
- * - The entries of a batch are stored together.
+ * - The entries of a batch are stored together. Entries that must share a commit are a *group*.
  * - An entry is stored with its `callRecords`, which deduplicate its calls (`taken-calls.ts`).
  *
  * While many puts are in flight, as in an import, a row is written only after a delay
@@ -74,8 +74,9 @@ export class OutboxRows {
    */
   progressMs = -Infinity
   readonly #dependencies: RowDependencies
-  /** The entries whose rows are outdated, and the numbers of those in the current commit. */
+  /** The entries whose rows are outdated, by their numbers. */
   readonly #dirty = new InFlightMap<number, OutboxEntry>()
+  /** The numbers of the entries in the commit that is in flight. */
   readonly #writing = new Set<number>()
   /** The numbers of the rows on the disk. */
   readonly #stored = new Set<number>()
@@ -90,7 +91,7 @@ export class OutboxRows {
   /** The calls of `save` that have yet to resolve. */
   #saves: { readonly entry: OutboxEntry; readonly resolve: () => void }[] = []
   #flushing: Promise<void> | undefined
-  /** A new flush waits for this, so that announced writes share its commit. See {@link expect}. */
+  /** The promise of the last {@link expect}. A new flush waits for it before its first commit. */
   #expectedWrites: Promise<void> | undefined
 
   constructor(dependencies: RowDependencies) {
@@ -192,7 +193,11 @@ export class OutboxRows {
       else this.#groups.delete(entry.number)
   }
 
-  /** Holds the next commit back until the returned function is called, or the next task begins. */
+  /**
+   * Announces that more writes are about to enter, so that they can share the next commit. That
+   * commit is held back until the returned function is called, or at most until a timer of 0 ms has
+   * fired.
+   */
   expect(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
     const cancelTimer = this.#dependencies.clock.schedule(0, resolve)
@@ -237,7 +242,8 @@ export class OutboxRows {
 
   /** Makes one commit after another until no entry is dirty, and reports each entry's result. */
   async #flush(): Promise<void> {
-    // The changes of one step share a commit.
+    // This `await` yields even if no write is announced. So all entries that the running
+    // synchronous code marks as dirty share a commit.
     await this.#expectedWrites
     const { invariants } = this.#dependencies
     try {
@@ -250,7 +256,9 @@ export class OutboxRows {
         for (const [index, changes] of groups.entries()) {
           const report = ({ entry }: RowUpdate): void =>
             this.#dependencies.written(entry, failures[index])
-          // A failed batch is reported without yielding, so that it leaves the screen at once.
+          // A large group is reported in slices, with turns of the event loop between them. But a
+          // failed group is reported in one go, so that all its writes disappear from the local
+          // view together.
           if (failures[index] !== undefined || changes.length <= writesPerStep)
             changes.forEach(report)
           else await inSteps(this.#dependencies.clock, changes, report)

@@ -145,15 +145,17 @@ export class OfflineLists {
     // Each list checks itself against the disk. `review` is true if it must fetch lost items again.
     const hasLost = lists.filter(list => list.review()).length > 0
     const bytes = this.#bytes()
-    // A list may have lost items because other cached copies had filled the storage. So those are
-    // evicted, until the storage has space for all that the offline lists may still take.
+    // A list may have lost items because other cached copies had filled the storage. The offline
+    // lists may still grow by `bytesMax - bytes`. Whatever the storage's free space lacks of that
+    // is made up by evicting those other copies.
     const storage = run.storage.status()
     if (hasLost && storage.bytesMax !== undefined)
       cache.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))
     for (const [name, { isFollowed }] of this.#lists) if (!isFollowed) cache.release(name)
     cache.evictOverLimit()
-    // The first update waits for the disk. Otherwise "ready for offline" would be off for a moment
-    // after a reload.
+    // No first update is sent while the cache is still writing a complete list to the disk. That
+    // list is not ready yet, so the page would show "ready for offline" as off for a moment after a
+    // reload.
     if (this.#lastUpdate === undefined && lists.some(({ isBeingWritten }) => isBeingWritten)) return
     const update = { lists: lists.map(list => list.status), bytes, bytesMax }
     if (isSameData(update, this.#lastUpdate)) return
