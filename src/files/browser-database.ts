@@ -119,8 +119,9 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
   }
 
   /**
-   * Deletes the database at a sign-out. A tab that hangs delays that deletion, so the rows and
-   * blobs are cleared first.
+   * Deletes the database at a sign-out. A tab that hangs can delay that deletion, so the rows and
+   * blobs are also cleared, which takes effect at once. `check` is called with the rows first, and
+   * may throw to cancel the sign-out.
    */
   async clear(check: (rows: readonly Row[]) => void): Promise<void> {
     let deleted: Promise<void> | undefined
@@ -128,8 +129,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
       const rows = writing.objectStore('rows')
       const blobs = writing.objectStore('blobs')
       check(await rows.getAll())
-      // The deletion is requested at once, so it cannot come late and delete the files of the next
-      // login.
+      // The deletion is requested now, and IndexedDB runs it after this transaction. If it were
+      // requested later, it could come after the next login, and delete that login's files.
       deleted = deleteDatabase(writing.db)
       this.close()
       await commit(rows.clear(), blobs.clear(), blobs.put(true, clearedKey))

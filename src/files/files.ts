@@ -117,7 +117,7 @@ class DeviceFiles implements Files {
   readonly #queue: FileQueue
   readonly #sender: Sender
   readonly #closed = new AbortController()
-  /** Aborts at a sign-out (`forget`), and takes the files off the screen. */
+  /** Aborts at a sign-out (`forget`), which tells the live views of files to stop showing them. */
   readonly #forgotten = new AbortController()
   readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
   readonly #work = cell(noWork)
@@ -176,6 +176,7 @@ class DeviceFiles implements Files {
     return {
       files,
       enqueue: (file, stored) => files.#enqueuing(() => files.#queue.enqueue(file, stored)),
+      // `false` leaves the file free to be evicted from the cache.
       encrypted: file => files.#fetcher.obtain(file, false, files.#closed.signal),
       sendAgain: async path => {
         if (rows.get(path)?.isSent === true)
@@ -293,8 +294,10 @@ class DeviceFiles implements Files {
     const isForced = options?.force === true
     // The app may sign out of the peer next, and the peer refuses that while it has unsent work.
     // The user would then stay signed in, but without her files. So `checkOnly` first asks whether
-    // the peer would refuse. Without a running peer, this only looks for sent files that the server
-    // has lost. Those count as unsent, and make `#erase` refuse.
+    // the peer would refuse, and throws if so.
+    //
+    // If no peer is running, `#findLostBriefly` looks for sent files that the server has lost.
+    // Those count as unsent again, and make `#erase` refuse.
     if (!isForced) {
       const peer = this.#peer
       const isPeerRunning = peer !== undefined && peer.stopped().snapshot() === undefined

@@ -8,8 +8,9 @@
  * - A *scan* of the cached copies replaces the stored index on a client that reaches no server.
  *
  * The overlay remembers which writes the feed has brought (its *reports*), so that it knows when
- * the stored index has caught up with an entry. Whenever the stored rows are replaced,
- * `forgetReports` drops that knowledge.
+ * the stored index has caught up with an entry. Those reports describe the present stored rows. So
+ * whenever the rows are replaced, `forgetReports` drops the reports, and has the overlay's entries
+ * read again.
  *
  * The work goes in *rounds* (`#run`). A round follows the feed (`#follow`), and meanwhile finds out
  * when the index can answer (`#settle`). Three flags tell how far it is:
@@ -68,7 +69,10 @@ export class RunningIndex<Value> implements ListListener {
   readonly list: string
   readonly index: Indexer<Value>
   readonly overlay = new Overlay()
-  /** Each is called after a change, with the entries whose values may differ. */
+  /**
+   * Each is called after a change, with the ids of the entries whose values may differ. The list is
+   * empty if only the index's state has changed, such as `isSettled`.
+   */
   readonly watchers = new Set<(changed: readonly string[] | 'all') => void>()
   /** True while the feed has caught up. */
   isCurrent = false
@@ -332,7 +336,8 @@ export class RunningIndex<Value> implements ListListener {
       else if (isFullReplica || first?.from === 'owners') {
         if (await this.#becomesCurrent(signal)) break
       } else {
-        // No owner has answered. Without cached copies, the stored index is all that there is.
+        // No owner has answered. If the read was answered from the device's cached copies, they are
+        // scanned. Otherwise the stored index is all that the device has.
         if (first !== undefined) await this.#scan(signal)
         break
       }

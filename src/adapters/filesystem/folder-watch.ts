@@ -58,7 +58,10 @@ export class FolderWatch {
     this.#currentLog = this.#newestLog()
   }
 
-  /** Throws `ERR_STORE_EVICTED` once the folder or one of its files has been found missing. */
+  /**
+   * Throws `ERR_STORE_EVICTED` if the folder or one of its files is missing. After that, every
+   * check throws, even if the file comes back.
+   */
   assertIntact(): void {
     this.assertFolder()
     this.#failForGoodUnless(this.#hasAllFiles())
@@ -87,7 +90,8 @@ export class FolderWatch {
     this.assertIntact()
     // `assertIntact` has just added any new log to the watched files, so its growth may show now.
     if (this.#recordGrowth()) return
-    // The expected log has not grown, so the commit must have gone into a newer one.
+    // The expected log has not grown, so the commit must have gone into a newer one. If the folder
+    // has no newer log, the commit went into a file that is no longer there.
     const newest = this.#newestLog()
     this.#failForGoodUnless(newest !== this.#currentLog)
     this.#currentLog = newest

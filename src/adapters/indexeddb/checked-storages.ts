@@ -35,7 +35,10 @@ class CheckedStorages {
     return this.#pendingOrFailed === 0 && this.#ids.has(idOf(location))
   }
 
-  /** Records the storage as checked, once `check` has succeeded. */
+  /**
+   * Records the storage as checked, once `check` has succeeded. A check that fails stays counted in
+   * `#pendingOrFailed` for good.
+   */
   async add(location: string, check?: Promise<void>): Promise<void> {
     if (check !== undefined) {
       this.#pendingOrFailed += 1

@@ -38,15 +38,16 @@ type RecordAddress = readonly [store: string, key: IDBValidKey]
 
 /**
  * Replays the log, and repairs what is damaged. Call it only when those who had the database open
- * before can no longer write. `sealed` is the last log entry from before they were shut out.
+ * before can no longer write. `sealed` is the log's last entry, if the caller has read it while
+ * shutting them out. It only saves `logReader` from reading that entry again.
  */
 export async function recover(
   connection: IDBDatabase,
   logReader: LogReader,
   sealed: LogRecord | undefined
 ): Promise<Recovered> {
-  // This is `async`, so that it rejects instead of throwing. After a throw, nobody would wait for
-  // the reads that have begun.
+  // `has` is `async`, so that a failure rejects its promise. A synchronous throw would skip the
+  // `Promise.all` below, and nobody would wait for the reads that have already begun.
   const has = async (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
     reading(
       connection,

@@ -12,9 +12,9 @@
  * been read. The chunk ends there, and the next chunk begins after that key.
  *
  * In the code, a `text` is a key as a string (`toMapKey`). A `PackedRow` is the pair of such a text
- * and the row's bytes, which are `undefined` for a deletion. `isEarly` is true while a web page
- * reads its first rows to draw them, before any tab runs the peer. Such a scan leaves its pages in
- * the cache, because the peer reads them again a moment later.
+ * and the row's bytes, which are `undefined` for a deletion. `isEarly` is true while the app reads
+ * its first rows to draw them, before any tab runs the peer. Such a scan leaves the pages that it
+ * has read in the cache, because the peer needs them a moment later.
  */
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
@@ -62,6 +62,7 @@ export async function readScanChunk(
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
+  // `isBehind` says that the scan excludes the key `from`, and so begins at the very next key.
   const start = bounds.isBehind ? after(toMapKey(bounds.from)) : toMapKey(bounds.from)
   // An empty range is answered here, as when it begins after a key and ends at the very next one.
   if (bounds.end !== undefined && start >= toMapKey(bounds.end))
@@ -275,8 +276,8 @@ export async function* scanChunks(
     const rows = chunk?.rows.slice(0, rowsLeft) ?? []
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 0)
     rowsMax = scale * scanPageRows
-    // The next chunk asks for up to four times the records, as far as the limits of rows and bytes
-    // allow at this chunk's density.
+    // The next chunk asks for up to four times the records. But it asks for no more than would give
+    // `rowsMax` rows, or a quarter of the limit of bytes, if its records are like this chunk's.
     const growth = Math.min(4, rowsMax / rows.length, (scale * scanPageBytes) / 4 / bytes)
     records = Math.max(1, Math.min(Math.floor(records * growth), RECORDS.max))
     rowsLeft -= rows.length

@@ -84,7 +84,8 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
       throw failure(await diagnose(relay, request, clock), cause)
     })
     if (answer === 'stalled') return undefined
-    // An answer without the relay's own header comes from a proxy or from another server.
+    // An answer without the relay's own header comes from a proxy or from another server. If its
+    // status is 500 or more, the relay counts as unreachable.
     if (!answer.headers.has(markHeader))
       throw failure(foreignProblem(answer.status), undefined, answer.status >= 500)
     if (!hasCurrentRoutes(answer)) throw failure(problems.outdated)
@@ -92,6 +93,9 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
     return answer
   }
 
+  /**
+   * Asks the relay how many bytes of an upload have arrived, to detect an upload that has stalled.
+   */
   async function progressOf(upload: string, signal: AbortSignal): Promise<number | undefined> {
     const request = {
       url: `${url}/progress?upload=${upload}`,

@@ -2,8 +2,8 @@
  * Group membership and failure detection for back ends, built on a presence room. A *back end* is a
  * server process that runs the devices' actions. This file shares the devices among the back ends,
  * each of which gets a *shard* of them, and tells whether the back end that runs an action is still
- * alive. Safety does not depend on it: two back ends that suspect each other still carry out one
- * agreed decision.
+ * alive. A wrong suspicion does no harm to an action's outcome. Two back ends may then work on the
+ * same action, but Paxos gives both the same decision.
  *
  * A presence room lists the peers that are in it now (its *visitors*), each with a small state. It
  * lives in the memory of one peer, its *host*.
@@ -60,6 +60,7 @@ export class BackEndGroup<Extra extends object = object> {
     // confirmed it. That tells whether this back end is in contact with the host.
     const observer = peer.presence<MemberState>(roomName)
     const unsubscribes = [
+      // A handle shows its state to the others only while it has a subscriber.
       this.#own.subscribe(() => undefined),
       observer.subscribe(visitors => {
         this.#onVisitors(visitors)

@@ -46,7 +46,10 @@ export type StuckRecord = StuckAction
 export const orders = ['retry', 'abandon'] as const
 type Order = (typeof orders)[number]
 
-/** An order is stored beside the record of its stuck action. No name of an action has a slash. */
+/**
+ * Returns the item of `stuckList` that stores an order. `action` is the item of the stuck action's
+ * own record. That has no slash, so the slash tells an order from a record.
+ */
 export const orderItem = (action: string, order: Order): string => `${action}/${order}`
 
 /**

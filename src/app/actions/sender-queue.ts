@@ -124,7 +124,11 @@ export class SenderQueue {
     return [...begun, ...beforeBlocked(listed.filter(({ id }) => !ids.has(id)))]
   }
 
-  /** Takes a new value of the inbox, and forgets the answered ids that are listed nowhere now. */
+  /**
+   * Takes a new value of the inbox, and forgets the answered ids that are listed nowhere now.
+   * `isFresh` is true if the device has just written this value, and false if the back end has
+   * found it when it began to follow the inboxes.
+   */
   setInbox(inbox: InboxValue, isFresh: boolean): void {
     this.#inbox = inbox
     this.#hasNewInbox = isFresh
@@ -265,11 +269,14 @@ export class SenderQueue {
    * Runs one batch in order. `earlyRun` is the run of the first action, if `#startEarly` has
    * created it already.
    *
-   * `unanswered` has the ids whose answers `#serve` has just looked up. Those that turned out to
-   * have an answer are no longer `waiting`. An action that has arrived since that read must wait
-   * for the next pass, because only the read proves that it has no answer. A missing decision would
-   * not prove that: a decision expires 60 days after the last attempt, while the answer stays until
-   * its device returns. Without the read, such an old action would be decided a second time.
+   * An action may run only if `#serve` has just read that it has no answer. `unanswered` has the
+   * ids for which `#serve` made that read. It may include actions for which the read did find an
+   * answer, but those have left `waiting()`, and so get into no batch. An action that has arrived
+   * since the read is not in `unanswered`, and waits for the next pass.
+   *
+   * Paxos alone would not keep an answered action from running again. A decision expires 60 days
+   * after the last attempt, while the answer stays until its device returns. If Ada's phone is away
+   * for three months, only the answer still shows that her action has run.
    */
   async #runBatch(
     permit: Permit,
@@ -286,9 +293,9 @@ export class SenderQueue {
       if (!run.hasBegun && !this.#mayBegin(permit, run)) return
       next = runOf(batch[at])
       this.#running = run
-      // `next` is decided early only if no earlier attempt at this batch is known. Otherwise a back
-      // end may have crashed in the `decide` of `next`, and another such crash would again keep
-      // `run` from getting its answer.
+      // `#complete` can call the `decide` of `next` before it writes the answer of `run`. That is
+      // allowed only if no earlier attempt at this batch is known. Say that this `decide` crashes
+      // the process. If each attempt called it early, `run` would never get its answer.
       const outcome = await this.#complete(permit, run, isNew ? next : undefined)
       this.#running = undefined
       if (outcome === 'run by another') {
@@ -361,8 +368,9 @@ export class SenderQueue {
   }
 
   /**
-   * Returns the next batch of actions, once its copy is stored. A copy begins with the first
-   * waiting action, so a back end that has only the copy keeps the order too.
+   * Returns the next batch of actions, once its copy is stored. The batch always begins with the
+   * first waiting action. So another back end, which may find the copy without the inbox, skips no
+   * earlier action by running it.
    */
   async #copiedBatch(unanswered: ReadonlySet<string>): Promise<readonly StoredAction[]> {
     const { peer, environment, signal } = this.#dependencies

@@ -4,7 +4,8 @@
  * cannot arrive before the report's photos. There is one exception: actions that only take rights
  * away from other users, such as removing Ben from a team, may overtake that work.
  *
- * An action lists what it waits for in its field `waitsFor`, and `awaited.ts` explains those names.
+ * An action's field `waitsFor` names the work that must come first, such as `'file'` for the
+ * device's uploads. `dependencyOf` parses those names.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -56,6 +57,7 @@ function dependenciesOf({ value }: KeyValue): readonly Dependency[] {
  */
 function dependencyOf(id: string): Dependency {
   if (id.startsWith(awaited.founding)) {
+    // With a `milestone`, the outbox waits for the answer to that one action, and not for all.
     const milestone = id.slice(awaited.founding.length)
     return { id, kind: 'action', milestone, waitMsMax: foundingMsMax }
   }

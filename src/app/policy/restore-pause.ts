@@ -26,9 +26,11 @@ import { actionsName, isInboxKey, pausedBy, pauseKey } from '../keys/action-keys
 import { textOf } from '../../store/support/text.ts'
 
 /**
- * `after` is how long the pause outlasts the restore, because the next server's backup may follow.
- * `renew` is how often it is renewed, in case a restore through another server has ended it
- * meanwhile.
+ * A cluster may be restored from the backups of several servers, one after the other. So the pause
+ * lasts for the time `after` beyond the end of an import, which bridges the gap until the next.
+ *
+ * Two imports may also overlap, and the one that ends first lets the pause expire. So an import
+ * that is still running writes the pause again at the interval `renew`.
  */
 const pauseMs = { after: 15_000, renew: 5000 } as const
 /**
@@ -125,6 +127,7 @@ function isInbox({ key }: ImportedEntry): boolean {
 
 /** True for an entry that no device's export has. */
 function isOnlyOnServers(entry: ImportedEntry): boolean {
+  // `kind` says where the exporting peer had the entry. An app's devices have no replica.
   if (entry.kind === 'replica') return true
   // An entry of the kind `'unsent'` is a write that its owners may still lack. Both kinds of backup
   // have those: a device its offline writes, a server the copies that await a hinted handoff. So

@@ -193,7 +193,8 @@ export class RunningServer {
     try {
       this.#services = startServices(this.#host, this.#store, options, this.#serving.promise)
     } finally {
-      // This installs the validator of whichever services run now, the new or the old.
+      // `startServices` may have installed a new validator before it threw, or the new services may
+      // have none. So this installs the validator of whichever services run now.
       checkWrites(this.#store.peer, this.#services.teams?.enforcement.validator)
     }
     replaced.teams?.stop()
@@ -219,7 +220,8 @@ export class RunningServer {
     let drained: Promise<unknown> | undefined
     if (machines.length > 0 && this.#store.isReady()) {
       const drainMs = drainMsOf(realEnvironment.monotonicMs() - this.#readinessAskedAtMs)
-      // The actions end during the rest of the drain, so that a stop fits into 30 seconds.
+      // Only the first `drainMsMin` of the drain are awaited here. The workers are stopped during
+      // the rest of it, and not afterwards, so that the whole stop fits into 30 seconds.
       drained = pause(realEnvironment, drainMs, ended.signal)
       await pause(realEnvironment, drainMsMin, ended.signal)
     }

@@ -58,8 +58,10 @@ export class PageSession {
       error: undefined,
       refresh: this.#refresh
     })
-    // `subscribe` calls this listener at once, which opens the first session. A later change is
-    // ignored while a session of the same user is open, because that session reports it itself.
+    // `subscribe` calls this listener at once, which opens the first session. Later calls tell of a
+    // changed login. While a session of the same user is open, `#onLoginChange` handles those
+    // changes. Otherwise `#refresh` opens a session for a new login, or completes a sign-out at the
+    // server. A login that has ended or is signed out needs only to be shown.
     this.#memory.changes.subscribe(change => {
       const { login } = this.#memory.read()
       const isFollowed = this.#session !== undefined && !this.#isOfOtherUser(this.#session)

@@ -70,7 +70,8 @@ export async function openSessionOn(
     ticket: ({ peerId, signal }) => login.ticket(account, peerId, signal)
   })
   // A ticket stays valid after its login has ended, so a request for a file may be the first to
-  // fail for that reason. `explained` then reports the ended login.
+  // fail for that reason. So after such a failure, `login.explained` asks the server whether the
+  // user is still logged in.
   failureListeners.set(peer, error => login.explained(user, error))
   try {
     const files = await openFiles({
@@ -170,8 +171,8 @@ class UserSession implements Session {
   }
 
   /**
-   * Makes `attempt` if the app server has yet to hear of the sign-out. Resolves to true if the
-   * login has ended.
+   * Calls `attempt`, which tries to end the login at the app server, unless that is done already.
+   * Resolves to true if the login has ended.
    */
   async #logOut(attempt: () => Promise<unknown>): Promise<boolean> {
     const isDue = (): boolean => this.#login.memory.read().login === 'signing out'

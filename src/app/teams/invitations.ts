@@ -29,7 +29,10 @@ const idOf = (secret: string): string => toHex(ed25519.getPublicKey(seedOf(secre
 const signed = (team: string, user: string): Uint8Array =>
   utf8(JSON.stringify(['dynamesh joining 1', team, user]))
 
-/** The code has only characters that every part of a URL takes as they are. */
+/**
+ * Makes an invitation. Its `code` is the text that the invited person gets: the team's id and the
+ * secret. The code has only characters that need no escaping in any part of a URL.
+ */
 export function newInvitation(team: string): NewInvitation {
   const secret = toHex(realEnvironment.randomBytes(16))
   return { id: idOf(secret), code: `${team.replace(':', '~')}~${secret}` }

@@ -67,9 +67,10 @@ export interface Access extends RingTools {
 /** A peer on this machine. Only a local peer can be told to leave. */
 export interface LocalAccess extends Access {
   /**
-   * Has the peer upload what is due to its continuous backup, and returns what a command needs to
-   * read that backup. `damaged` names objects of the backup that a check has found damaged, and
-   * makes the peer send a new snapshot. Returns `undefined` for a peer without a continuous backup.
+   * Makes the peer upload all that is due to its continuous backup, and returns what a command
+   * needs to read that backup. `damaged` names objects of the backup that a check has found
+   * damaged, and makes the peer send a new snapshot. Returns `undefined` for a peer without a
+   * continuous backup.
    */
   backup(damaged?: readonly string[]): Promise<BackupAccess | undefined>
   export(): AsyncIterable<Uint8Array>

@@ -26,8 +26,8 @@ export interface CheckedWrite {
   /** How long ago the client's device accepted the write. It is 0 while the caller still waits. */
   readonly ageMs: number
   /**
-   * True if other owners may have writes that `before` lacks. No verdict counts then: the
-   * coordinator reads from them, and asks again.
+   * True if other owners may have writes that `before` lacks. The coordinator then ignores the
+   * validator's verdict, reads the key from those owners, and calls the validator again.
    */
   readonly mayLag: boolean
 }
@@ -78,8 +78,8 @@ export interface CompanionWrite {
 }
 
 /**
- * Change capture by a transactional outbox: makes records that are stored in the same commit
- * as a write, so that no crash separates them. Its functions run within a step, and must not throw.
+ * Makes the companions of each accepted write. They are stored in the same commit as the write, so
+ * that no crash separates them. Its functions run within a step, and must not throw.
  */
 export interface WriteCapture {
   covers(key: Uint8Array): boolean

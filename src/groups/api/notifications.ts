@@ -40,9 +40,11 @@ export interface Notifications {
    * Stops the group's notices on this device, also while it is offline. `groups.forget` does
    * that too.
    *
-   * Safari ends the subscription of all groups at the third push that shows nothing. A group that
-   * is switched off offline can cause one such push, at which the service worker tells the relay.
-   * The next visit subscribes again if the permission stands, and otherwise the status is `'off'`.
+   * If you call this offline, the relay does not know yet, and can send one more push. The service
+   * worker shows nothing for that push, and tells the relay to stop. At the third push that shows
+   * nothing, Safari ends the subscription of all groups. The next visit then subscribes again to
+   * the groups that are still switched on, if the permission stands. Otherwise their status is
+   * `'off'`.
    *
    * @example await groups.notifications.unsubscribe(group.id)
    */

@@ -92,6 +92,8 @@ export function useSearch<Value>(
   text: string,
   { limit, reverse, ...options }: SearchOptions<Value> & SearchQuery = {}
 ): ShownEntries<Value> & Pick<LiveIndexCount, 'count'> {
+  // `orderBy` may be a new function in each render, so only its presence is a dependency. A search
+  // with an order has another index than one without.
   const search = useMemo(
     () => collection && searchOf(collection, textsOf, options),
     [...identityOf(collection), options.name, options.version, !options.orderBy]
@@ -202,8 +204,9 @@ function useResult<Source, Result extends Known>(
 }
 
 /**
- * JSON writes `Infinity` and `-Infinity` as `null`. In an index key those three are different
- * values, so two queries must not get the same text by that.
+ * JSON writes `Infinity` and `-Infinity` as `null`. In an index key those are three different
+ * values. This replacer keeps them apart, so that a change from one to another opens the query
+ * again.
  */
 const withInfinities = (_name: string, part: unknown): unknown =>
   typeof part === 'number' && !Number.isFinite(part) ? { number: String(part) } : part

@@ -86,8 +86,9 @@ function* pagesOf(mutations: Mutations, size: number): Generator<Mutations> {
  * Adds a mutation to the batch, unless a later mutation of the same row has superseded it. Say that
  * Ada updates thousands of rows in one transaction, and then edits one of them again. The
  * transaction's second batch may be written after that edit, and must not undo it. So if both are
- * updates, the earlier one changes only the fields to which the later one gives the same value. In
- * any other combination the earlier mutation is dropped.
+ * updates, the earlier one changes a field only if the edited row still has the same value there.
+ * If Ada's edit has given the field another value, the earlier update leaves that field alone. If
+ * either mutation is an insert or a delete, the earlier one is dropped.
  */
 function addUnlessSuperseded(batch: Batch, table: Table, mutation: Mutation): void {
   const latest = table.latest.get(table.shape.keyOf(mutation.modified)) ?? mutation

@@ -42,7 +42,10 @@ export interface AlbumCounts {
   readonly events: ReadonlyMap<AlbumEvent, number>
 }
 
-/** One call of `maintain` visits this many albums. At a call a minute, 16,384 take four hours. */
+/**
+ * One call of `maintain` visits this many albums. With one call a minute, a relay gets through
+ * 16,384 albums in about four hours.
+ */
 const albumsOfMaintenanceMax = 64
 
 export class AlbumStore {
@@ -116,9 +119,10 @@ class AlbumCatalog {
   #loading: Promise<void> | undefined
   /**
    * The lowest epoch for new *stamps*. A stamp is the id of an object in the bucket. It begins with
-   * the epoch, and the head with the highest stamp counts (`objects.ts`). If a bucket loses its
-   * claims and keeps its albums, the epochs begin anew, and each new head would lose against an old
-   * one. So stamps use an epoch above all that the stored heads have.
+   * the epoch. If an album has several heads, the one with the highest stamp is the current one
+   * (`objects.ts`). If a bucket loses its claims and keeps its albums, the epochs begin anew, and
+   * each new head would lose against an old one. So stamps use an epoch above all that the stored
+   * heads have.
    */
   #epochMin = 0
 

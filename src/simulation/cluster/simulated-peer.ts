@@ -163,8 +163,8 @@ export class SimulatedPeer implements RunHost {
   }
 
   /**
-   * Crashes in the middle of a step, before the effect with this number from now (0 is the next);
-   * then calls `crashed`.
+   * Arranges a crash in the middle of a step. The peer performs `number` more effects, and crashes
+   * before the next one. Then `crashed` is called.
    */
   crashBeforeEffect(number: number, crashed: () => void = () => undefined): void {
     this.#effectsUntilCrash = number
@@ -297,7 +297,8 @@ export class SimulatedPeer implements RunHost {
     })
   }
 
-  // A slow transfer with `peer` has made progress, which shows that `peer` is alive.
+  // The network calls this when a part of a slow transfer to or from `peer` has got through, which
+  // shows that `peer` is alive.
   partMoved(peer: PeerId): void {
     this.#run?.input(() => this.#run?.handlers?.partMoved(peer))
   }
@@ -316,7 +317,8 @@ export class SimulatedPeer implements RunHost {
     this.#run?.input(() => this.#run?.handlers?.unreachable(peer))
   }
 
-  // Ends the run. With `goodbye` the other peers are told, and otherwise they notice it later.
+  // Ends the run. `goodbye` is true after a graceful stop, and the other peers are then told at
+  // once. It is false after a crash or a failed start, which they notice only later.
   #end(goodbye: boolean): void {
     const run = this.#run
     this.#run = undefined

@@ -102,8 +102,9 @@ export function showing<Value>(
 }
 
 /**
- * The range of item names that the server has read: `from` is inclusive, and `to` is exclusive. In
- * a page that has a `next`, that cursor ends the range.
+ * The range of item names that the server has read: `from` is inclusive, and `to` is exclusive. If
+ * a limit has cut the rows short, the range ends at their cursor `next`. Names are relative to the
+ * query, so a single entry has the empty name, and its range is unbounded.
  */
 export function spanRead(rendered: Rendered): { readonly from: string; readonly to: string } {
   const aboveAllBytes = '\u0100'

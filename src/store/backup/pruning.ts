@@ -43,9 +43,10 @@ export function cutoffOf(
   retentionMs: number
 ): Cutoff {
   const bucketNowMs = spans.at(-1)?.storedAtMs ?? 0
-  // This finds the last span before a leap of the last day. A running server sends a segment at
-  // least every `takeoverMs`, so the next span's number of segments bounds how much later it should
-  // have been stored. If it is over a day later than that, there was a leap.
+  // This looks for a leap within the last day, and returns the span just before it. While a server
+  // runs, it sends a segment at least every `takeoverMs`. So a span with n segments is normally
+  // stored at most n times `takeoverMs` after the span before it. If it was stored more than a day
+  // later than that, the time has leapt between the two.
   const beforeLeap = spans.findLast(({ storedAtMs }, at) => {
     const next = spans[at + 1]
     if (next === undefined || Math.abs(bucketNowMs - next.storedAtMs) > dayMs) return false
@@ -105,10 +106,12 @@ function oldestNeeded(
 }
 
 /**
- * Retires and deletes streams other than the one that this server writes. Two kinds are retired:
- * those that this server took over when it was restored from them, since its own snapshot has their
- * data, and that of a server which is no member any more, once the retention has passed. A retired
- * stream is deleted when its last data has left the retention.
+ * Retires and deletes streams other than the one that this server writes. A retired stream is
+ * deleted when its last data has left the retention.
+ *
+ * Two kinds of stream are retired. One is a stream from which this server was restored. The server
+ * has taken it over, and so is its `holder`, but has all its data in a snapshot of its own. The
+ * other is the stream of a server that is no member any more, once the retention has passed.
  */
 export async function pruneOthers(
   candidate: LeaseCandidate,
@@ -127,6 +130,8 @@ export async function pruneOthers(
       // A stream is first marked as retired, and deleted only in a later round. Otherwise a restore
       // could meet a half-deleted stream, and take it for damaged.
       if (holder === self.holder) await append(candidate, tip, 'retired')
+      // This mark is dated just after the stream's last segment, and not now. So the stream still
+      // counts as expired in the next round, and is not kept for another retention.
       else if (!isMember(holder) && isExpired) await append(candidate, tip, 'retired', atMs + 1)
     } else if (isExpired) {
       // The span with the mark goes last, so that a half-deleted stream is still a retired one.

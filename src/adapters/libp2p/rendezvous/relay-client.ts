@@ -60,9 +60,9 @@ export class RelayClient {
   readonly #url: string
   readonly #address: string
   /**
-   * A second backoff, which only delays in Firefox (see `firefoxSocketBackoff`). Until `dueMs`, an
-   * attempt skips the WebSocket, and only asks the health route. The pause between attempts is
-   * separate from this, and grows with `#failures`.
+   * The state of `firefoxSocketBackoff`. Until `dueMs`, an attempt skips the WebSocket, and only
+   * asks the health route. In other browsers `dueMs` stays 0. This does not set the pause between
+   * two attempts, which grows with `#failures` in all browsers.
    */
   readonly #socketBackoff = { failures: 0, dueMs: 0 }
   #options: RelayClientOptions
@@ -233,6 +233,8 @@ export class RelayClient {
     const isRefused = obstacle.reason === 'refused'
     this.#obstacle = obstacle
     if (++this.#failures > quietFailuresMax || isRefused) this.#warn(obstacle)
+    // These two backoffs are borrowed from the dialling. A relay that has refused this peer gets
+    // the slow one, of up to a minute. Any other failure gets the fast one, of a few seconds.
     const backoff = isRefused ? upgradeBackoff : peerListBackoff
     const delayMs = dialDelayMs(this.#failures, backoff, this.#options.fraction())
     const { promise, resolve } = Promise.withResolvers<void>()

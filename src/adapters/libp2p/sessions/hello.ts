@@ -50,12 +50,14 @@ export function readHello(body: Uint8Array): Hello {
   }
   if (session === '')
     throw new StoreError('ERR_WIRE_MALFORMED', 'A hello does not name its session.')
+  // The writer leaves an empty field out, so that each hello has only one valid encoding.
   if (greeting?.length === 0)
     throw new StoreError('ERR_WIRE_MALFORMED', 'A hello writes out an empty greeting.')
   return { startedMs, session, greeting: greeting ?? new Uint8Array(0) }
 }
 
 export function writeRefusal(out: Writer, refusal: Reason): void {
+  // `true` writes the field even if its text is empty, because the reader requires both fields.
   out.string(1, clip(refusal.code), true)
   out.string(2, clip(refusal.message), true)
 }

@@ -20,7 +20,10 @@ const failuresMax = 5
 const shrinkRunsMax = 800
 const progressEveryMs = 2000
 
-/** Returns the exit code. The invocation has the flags of `flags.ts`, and the simulator's switches. */
+/**
+ * Returns the exit code. `invocation` is the parsed command line. It has the flags of `flags.ts`,
+ * which all simulators share, and this simulator's own `switches`, such as `--devices`.
+ */
 export async function runSimulator(
   simulator: Simulator,
   invocation: Invocation,

@@ -17,8 +17,8 @@ import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
 
 /**
- * The constraints of a search. `Places` says how many owners a partition needs, and how many may
- * share a zone.
+ * The rules by which a search *completes* partitions, that is, gives them the owners that they
+ * lack. `Places` says how many owners a partition needs, and how many may share a zone.
  */
 export interface Completion extends Places {
   /** Whether a peer may be given partitions; one entry per peer. */
@@ -130,8 +130,10 @@ class Search {
   }
 
   /**
-   * True if the swap crowds no zone more than before, and takes no required zone's last copy unless
-   * it fills another required zone.
+   * True if the partition's owners stay spread over the zones when `taker` replaces `giver`. A swap
+   * within one zone changes nothing. Any other swap must pass two tests. First, the taker's zone
+   * must end up with no more owners than the giver's zone had before. Second, if the giver is the
+   * last owner in a required zone, the taker must be in a required zone too.
    */
   #staysSpread(partition: number, giver: number, taker: number): boolean {
     // `of` has the zone of each peer. `complete` has the required zones, each of which should have

@@ -11,6 +11,10 @@
  *     message SupersededWrite { bytes request = 1; Dot dot = 2; }
  *     message Record  { Context context = 1 (always there); repeated Sibling siblings = 2; }
  *
+ * `context-codec.ts` encodes a `Context`. Its first three fields are a version vector, in which an
+ * actor's *stamp* is the logical time of its last activity. *Loose* dots are writes that lie beyond
+ * a gap in that vector.
+ *
  * A sibling with neither `value` nor `value_bytes` is a tombstone, whereas an empty `value` is a
  * value of no bytes. A value may also be *elsewhere*, in a storage row of its own or at another
  * peer. Then `value_bytes` gives only its size.
@@ -36,6 +40,8 @@ import {
 } from './record.ts'
 import { isWhole } from './record-values.ts'
 
+// The `REPEATED_` lists name the fields of a message that may occur more than once. The reader
+// refuses a repetition of any other field.
 const REPEATED_SIBLINGS = [2] as const
 const REPEATED_SUPERSEDED = [7] as const
 const SUPERSEDED_BYTES_MAX = 64

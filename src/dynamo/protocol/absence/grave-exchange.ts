@@ -92,15 +92,16 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   readonly #donorMutex = new Semaphore(1)
   readonly #fetches = new Semaphore(fetchesMax)
   /**
-   * The hashes that other peers have advertised, and whose graves were all fetched. This peer's own
-   * hash may still differ, because it may have further graves. Each key is `partition/hash`.
+   * Remembers the advertised hashes whose graves this peer has all fetched, so that it can confirm
+   * them. A comparison of hashes is not enough for that. If Dee has all of Ada's graves and some
+   * more, her hash differs from Ada's, although she lacks nothing. Each key is `partition/hash`.
    */
   #fetched = new RecentMap<string, true>(partitionsMax)
   #isDropping = false
 
   /**
-   * Call when the graves here have changed. The other owners are about to write the same ones, so
-   * they are told a little later.
+   * Call when the graves here have changed. The new hashes are sent only after a pause. The other
+   * owners are about to write the same graves themselves, and will then have nothing to fetch.
    */
   gravesChanged(): void {
     if (this.dependencies.graves.hashes.size > 0) this.#timer.by(this.nowMs + exchangeMs.tick)
@@ -172,7 +173,11 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     spawn(this.#fetchAll(from, lacking.filter(isOwned)), () => this.#fetchingFrom.delete(from))
   }
 
-  /** Replies with the graves of one page that the other peer lacks. */
+  /**
+   * Replies with one page of the graves that the other peer lacks. The request asks for the rows
+   * after the key `after`, up to `until` or, if that is empty, to the end of the partition. `known`
+   * has the fingerprints of the graves that the other peer already holds in that range.
+   */
   *give(to: PeerId, { id, partition, after, until, known }: MessageOf<'fetch-graves'>): Task {
     if (partition >= this.dependencies.routing.ring().partitions) return
     const page = yield* this.#readPage(partition, after, until)

@@ -12,7 +12,8 @@
  * of its own (`../feed/saved-tallies.ts`). Like the hash, they are valid until the partition's next
  * write.
  *
- * Batches may fail, but must become durable in the order in which they were issued.
+ * Batches may fail, but must become durable in the order in which they were issued. Otherwise a
+ * saved hash could overwrite the mark of a later write, and the disk would have a wrong hash.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { scanPageRows, sumRowsMax } from '../../core/limits.ts'
@@ -67,7 +68,10 @@ interface DirtyPartition {
   underWay: number
   /** True when its row on disk is surely a mark. */
   isMarked: boolean
-  /** False after a failed write, which may still have been applied. */
+  /**
+   * False while the hash in memory may not match the disk, so that a recount is needed. One cause
+   * is a failed write, which may have been applied all the same.
+   */
   isSure: boolean
   /** The number of the partition's last write, or 0 if it has had none. */
   lastWrite: number
@@ -88,8 +92,9 @@ export class PartitionHashes extends Machine<{
   readonly #trie = this.dependencies.trie
   readonly #dirty = new Map<number, DirtyPartition>()
   /**
-   * Numbers the writes across all partitions, so that a partition that becomes dirty again never
-   * matches the number of an earlier save.
+   * Numbers the writes, so that a finished save can tell whether its partition has had a later
+   * write. All partitions share the counter. A counter of each partition would begin again when the
+   * partition next becomes dirty, and an old save could then mistake a new write for its own.
    */
   #writeCounter = 0
   /** True once a partition without a stored row is known to be empty ({@link summedKey}). */

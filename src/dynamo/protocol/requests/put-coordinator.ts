@@ -144,10 +144,11 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
         this.#write = write
         ownHints = hints.toHint(ownHints, key, record)
         inspector?.wrote(key, write.siblings)
-        // Step 2 usually begins now, so that all N disks write at the same time. In two cases it
-        // waits for the local disk. One is that this disk has failed lately. The other is that the
-        // app has added further writes to the same commit, such as a history record. If that commit
-        // failed here, other peers could be left with the history of a write that never happened.
+        // Step 2 usually begins now, so that all N disks write at the same time. It waits for the
+        // local disk if that disk has failed lately. It also waits if the write is not `'alone'` in
+        // its commit, because the app has added further writes, such as a history record. If that
+        // commit failed here, other peers could be left with the history of a write that never
+        // happened.
         if (this.#commit.complete(write.dot) === 'alone' && !coordinator.hasDiskFailed)
           this.#replicate()
         return acknowledgement(routing.self, this.id, key, ownHints)
@@ -157,8 +158,9 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
       takesHints: record =>
         this.firstOwners.includes(routing.self) ||
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
-      // These rows are stored in one batch with the record: the hints, and a full replica's marks
-      // that no other peer has its write yet.
+      // These rows are stored in one batch with the record. `own` are the hints. `marks` exist only
+      // on a full replica. They record that it has a write which no other peer has yet, so that the
+      // app can warn its user before she closes the only copy.
       hints: record => {
         const own = hints.store(ownHints, key, record)
         const marks = this.#from === routing.self ? unshared.began(this.id, key) : none
@@ -167,7 +169,8 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
       refused: reason => this.#refuse(reason),
       fail: failure => {
         coordinator.hasDiskFailed = true
-        // A dot in the answer says that other peers may have the write.
+        // A dot in the answer tells the caller that other peers may have the write. If it was sent
+        // to nobody, the write is forgotten here, so that the answer has no dot.
         if (this.sentAtMs.size === 0) this.#write = undefined
         this.#refuse(failure)
       }
@@ -202,10 +205,11 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
     const record = peer === this.#from && this.#callerHasValue ? sizesOnly(delta) : delta
     this.tally = ask(this.tally, peer)
-    // With `isOwn`, this peer declares that it has just minted the write for a caller of its own.
-    // The receiver then holds this peer responsible for it, as when one dot turns up with two
-    // values. A retry of a stored write, which has the `wallTime` 0, does not claim that, because
-    // its record may hold what others wrote.
+    // With `isOwn`, this peer declares itself the author of the write: it has just minted it for a
+    // caller of its own. A dot must name only one value. If a peer sends two values under one dot,
+    // both as its own, the receiver accuses that peer of cheating. A peer that only passes on the
+    // writes of others is not accused. So `isOwn` is false for a retry of a stored write, which has
+    // the `wallTime` 0, because its record may hold what others wrote.
     const isOwn = this.#from === this.dependencies.routing.self && this.#write.wallTime > 0
     const send = (): void =>
       this.send(peer, {
@@ -240,7 +244,11 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     this.checkQuorum()
   }
 
-  /** Beyond W, the answer waits for the local copy, and for one server if a server was asked. */
+  /**
+   * Answers the caller if the outcome is known. W acknowledgements are not always enough. A success
+   * also waits until the local copy is durable, and until one server has acknowledged, for as long
+   * as a server's reply is pending.
+   */
   protected checkQuorum(): void {
     const isReplyPending = this.tally.pending.length > 0
     if (this.isSettled || this.#hasQuorum()) {

@@ -44,9 +44,9 @@ export const signaturesMax = 2000
 type Verify = (id: string, statement: string, signature: string | undefined) => Promise<boolean>
 
 /**
- * Returns the text that a card's signature covers. It leaves out the group's invite link, so that a
- * device's cards under all links need one verification. A signature therefore says nothing about
- * who is a member.
+ * Returns the text that a card's signature covers. It leaves out the group's invite link. A device
+ * writes its card again under each new link, and one verification then serves all those cards.
+ * Because it does not cover the link, a signature says nothing about who is a member.
  */
 function cardStatement(group: KnownGroup, { person, name, device, sameAs }: Card): string {
   const fields = [originOf(group), person, name.text, name.version, device, sameAs ?? null]
@@ -105,7 +105,8 @@ export class SignedCards implements CardSigning {
   async believed(group: KnownGroup, entries: readonly RangeEntry[]): Promise<RangeEntry[]> {
     const verify = this.#verifier()
     const believed: RangeEntry[] = []
-    // One card is verified at a time, so that a long directory never holds the page.
+    // One card is verified at a time, so that a long directory does not block the page's main
+    // thread.
     for (const entry of entries) {
       const texts: (string | undefined)[] = []
       for (const text of entry.texts) {

@@ -119,8 +119,8 @@ export class InvitationRegister {
     const signingKey = deriveKey(access, label, 'sign')
     const { id } = keyPairOf(signingKey)
     const keys = { id, signingKey, readKey: deriveKey(access, label, 'read') }
-    // If the app has the option `relays`, and that lacks the invitation's relay, its first relay
-    // stands in.
+    // An app with the option `relays` uses no other relays. If the invitation names one that is not
+    // among them, the app's first relay is asked instead.
     const [firstOfApp = relay] = host.relays ?? []
     const port = host.mailbox(host.relays?.includes(relay) ? relay : firstOfApp, id)
     this.#host = host

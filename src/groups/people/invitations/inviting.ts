@@ -45,8 +45,8 @@ const lifetimeMs = { default: 14 * dayMs, max: 90 * dayMs } as const
 const watchEveryMs = { min: 5000, max: 300_000, shareOfAge: 0.25 } as const
 /**
  * Each poll costs two requests for each open invitation, so the interval grows with their number.
- * The polling then makes at most one request a second, and slows down to 8,640 a day, well below a
- * relay's `addressDailyRequestsMax`.
+ * At its fastest, the polling makes one request a second. At its slowest, it makes at most one in
+ * ten seconds. That is 8,640 a day, well below a relay's `addressDailyRequestsMax`.
  */
 const watchMsPerInvitation = { min: 2000, max: 20_000 } as const
 
@@ -72,8 +72,9 @@ export function checkedInvitationOptions(options: InvitationOptions): CheckedOpt
 }
 
 /**
- * True if the roster has format 2, and is less than half full of invitations. Those that have ended
- * count too, because their entries are dropped only with a new link.
+ * True if an invitation can be added without a new link. For that, the roster must have format 2,
+ * and list fewer than half of `invitationEntriesMax` invitations. Those that have ended count too,
+ * because their entries are dropped only with a new link.
  */
 export function canInvite(group: KnownGroup): boolean {
   const roster = rosterOf(group)
@@ -101,8 +102,9 @@ export async function invite(
   const { environment } = host
   const secret = toHex(environment.randomBytes(32))
   const token = toHex(environment.randomBytes(32))
-  // `guest` is the guest's key pair, and `access` opens the offer at the relay. `token`
-  // authenticates what is written into that offer.
+  // The link's secret gives the guest's key pair, and `access`, which lets her read and write the
+  // register. `token` does not derive from the link. The guest finds it inside the offer, and needs
+  // it to claim the invitation, so a link that was used is not enough for another claim.
   const { guest, access } = secretsOf(secret)
   const expiresAtMs = Math.floor(environment.wallMs()) + options.expiresInMs
   let relay = ''

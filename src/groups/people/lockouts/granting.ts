@@ -44,7 +44,8 @@ export function planGranting(
 ): Plan | undefined {
   const { group, directory } = context
   const presentIds = presentIdsOf(request, group, directory.cards)
-  // Of her old ids, this one has the highest role.
+  // `presentIds` are those of her old ids that still belong to the group, with the highest role
+  // first. The new id gets the role and the name of that first one.
   const [mainId] = presentIds
   if (mainId === undefined) return undefined
   const staying = peopleWhoStay(request, plan, idsLinkedByCards(presentIds, context))
@@ -59,7 +60,8 @@ export function planGranting(
 }
 
 /**
- * Returns the ids under which the thief may be hiding. With Ada's old key he can write a card that
+ * Returns the ids under which the thief may be hiding. A person can have several keys, and is
+ * listed under one of them, her *main id*. With Ada's old key, the thief can write a card that
  * makes a fresh key of his own her main id (`sameAs`), or that retires her id in favour of that key
  * (a *farewell*). He would then get the next link under the fresh key.
  */
@@ -110,9 +112,9 @@ function roleAndNameOf(id: string, group: KnownGroup): Pick<ListedPerson, 'role'
 
 /**
  * Returns the ids that Ada had before this lockout and her earlier ones. The roster lists them so
- * that her old edits still show her name. It keeps only the end of a long list, so the request's
- * first id, her main one, goes last. An id that the roster lists as a former id of somebody else is
- * left out.
+ * that her old edits still show her name. If there are too many, the roster keeps only the last
+ * ones. So the request's ids come last, and in reverse, because its first id is her main one and
+ * must not be cut off. An id that the roster lists as a former id of somebody else is left out.
  */
 function formerIdsOf(
   { oldIds }: Request,

@@ -9,14 +9,17 @@
  * signed, and that names the link as replaced. An older roster cannot name a newer link, so a relay
  * that is restored from a backup cannot lead a device back.
  *
- * `signer` is the id of the key that signs the rosters. In format 1 that is the key of the group's
- * one owner. A roster of format 2 gives each person a role, and its owners share a signing key. An
- * *amendment* adds people or invitations to such a roster, and keeps its link.
+ * Rosters have two formats. In format 1 the group has one owner, who signs with her own key. In
+ * format 2 each person has a role, and the owners share a signing key. Either way, the code calls
+ * the id of the signing key `signer`. An owner can add people or invitations to a roster of format
+ * 2 without replacing its link, which is an *amendment*.
  *
  * Each relay stores a signer's rosters in a *register* (`../formats/register.ts`). That is a list
  * of signed files (*segments*) with one roster each, to which an owner appends by compare-and-swap.
- * A *reading* is one relay's answer. Its `names` list the segments, and its `document` is the
- * newest roster. If the device has read that roster before, the reading has `isSeen` instead.
+ *
+ * The entry point is `checkRoster`, which reads the register at each relay. One relay's answer is a
+ * *reading*. Its `names` list the segments, and its `document` is the newest roster. If the device
+ * has read that roster before, it is not fetched again, and the reading has `isSeen` instead.
  *
  * Any device puts back the rosters that a relay has lost (`roster-log.ts`). An owner's device can
  * do more: it signs her roster again, and merges rosters that have *forked*, which means that
@@ -128,9 +131,10 @@ async function followOrRepair(
     await markSeen(host, group, readings)
     return readings
   }
-  // The link is still the newest. A device that has joined by this link does not know the roster
-  // that has announced it, and learns it here. Any device may learn amendments. `learned` has the
-  // fields of the device's record that must change for that.
+  // The link is still the newest, but the device may have more to store about it. A device that has
+  // just joined by this link does not have the link's roster yet, and takes it from the readings.
+  // Any device may find new amendments there. `learned` has what must be stored: the roster, and
+  // its signer too if the device had no roster. It is empty if nothing is new.
   const known = rosterOf(group)
   const announcing = known ?? rosters.find(each => each.link === link)
   const roster = announcing && rosters.reduce(withAmendments, announcing)
@@ -187,10 +191,11 @@ async function repairAsOwner(
 }
 
 /**
- * Handles a guest whose link state `isAwaited`. Say that Ben has accepted his personal invitation
- * just as the owner replaced the link. The new roster has no link for him, so he counts as removed.
- * But it shows his invitation as open, and an owner's next visit will list him. This function looks
- * for that later roster, and follows it.
+ * Looks for a later roster that lists a *guest*, a person who has come by a personal invitation.
+ * Say that Ben has accepted his invitation just as the owner replaced the link. The new roster has
+ * no link for him, so he counts as removed. But it shows his invitation as open, so an owner will
+ * list him at her next visit. Until then, his device's record has the flag `isAwaited`, and each
+ * check calls this function.
  */
 async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
   const newest = await newestRoster(host, group)
@@ -329,7 +334,11 @@ function follow(
   })
 }
 
-/** Returns what an owner keeps in a `Forward`, so that she can sign its last roster again. */
+/**
+ * Returns the fields that only an owner's device adds to a `Forward`: the last roster of the old
+ * register, and in format 2 the owners' key. If a relay loses that roster, she can then sign it
+ * again, and members who have been away still find the new link.
+ */
 function lastRosterFor(group: KnownGroup, roster: Roster): Pick<Forward, 'roster' | 'key'> {
   const key = isOwner(group) ? ownersKeyOf(group) : undefined
   if (key === undefined) return {}

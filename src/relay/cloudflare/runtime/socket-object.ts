@@ -17,8 +17,9 @@ import type { ObjectState, WorkerSocket } from './types.ts'
 declare const WebSocketRequestResponsePair: new (request: string, response: string) => unknown
 
 /**
- * A handler whose state can be saved. The snapshot is saved only when the socket receives or sends,
- * so it must not change at any other time.
+ * A handler whose state can be saved. The snapshot is saved only when the socket receives or sends.
+ * So the handler must not change its state at any other time, or a hibernation would lose that
+ * change.
  */
 export type Restorable<Snapshot> = SocketHandler & { snapshot(): Snapshot }
 
@@ -165,6 +166,7 @@ export abstract class SocketObject<Snapshot> {
       get isOpen() {
         return !ended.has(socket)
       },
+      // This host cannot tell how many bytes wait for the network.
       bufferedBytes: 0,
       send: (data, sent) => {
         try {

@@ -152,7 +152,8 @@ export class FileRoutes {
       // The first read is made even if no byte remains, as for an empty file.
       if (remainingBytes === 0 && !isFirstRead) return undefined
       permit = await this.#backpressure.acquire(chunkBytes, transfer.signal)
-      // The permit's timer starts once the chunk is read, because the client must then receive it.
+      // Once the chunk is read, the client must receive it. `awaitClient` starts a timer that
+      // releases the permit if that takes long, so that a slow client does not hold up others.
       const chunk = await this.meter.shares
         .useStorage(transfer, chunkBytes, nextChunk)
         .finally(permit.awaitClient)
@@ -184,7 +185,8 @@ export class FileRoutes {
     transfer: Transfer,
     work: (album: Album) => Promise<Result>
   ): Promise<Result> {
-    // `useStorage` is a semaphore for each IP address, which limits its calls to the storage.
+    // `useStorage` is a semaphore for each IP address, which limits its calls to the storage. The 0
+    // says that no memory is counted in advance for what this call reads.
     return this.meter.shares.useStorage(transfer, 0, () => this.#dependencies.useAlbum(id, work))
   }
 

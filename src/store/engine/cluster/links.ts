@@ -42,11 +42,14 @@ export function links(
   // Through a relay (the option `relays`), a member can be reached without an address of its own.
   const needsAddress = (network.relays?.().length ?? 0) === 0
   const failures = joinFailures(join, network)
+  // One failure stands for all addresses of `join`. An address that was really dialled is preferred
+  // to one that cannot be used from here at all.
   const joinFailure = failures.find(({ reason }) => !addressReasons.has(reason)) ?? failures[0]
   const joinObstacle = joinFailure && { reason: joinFailure.reason, message: joinFailure.message }
-  // A server's own addresses may be of no use from here, as behind a proxy, and the obstacle would
-  // then mislead. They do not matter if this peer has another way to the server: it is dialling an
-  // address of `join`, or it is a client whose connected server forwards its messages.
+  // A server behind a proxy may announce addresses that cannot be dialled from here. Reporting that
+  // as the obstacle would mislead the user if this peer has another way to the server. There are
+  // two such ways: this peer is trying an address of `join`, or it is a client, whose messages a
+  // connected server forwards.
   const hasOtherWay = joinObstacle !== undefined || (ringPeer.gate.isClient && connections.size > 0)
   return others.map(({ peerId: peer, addresses, durable }) => {
     const connection = connections.get(peer)
@@ -54,6 +57,7 @@ export function links(
     if (connection !== undefined)
       return {
         peer,
+        // The reason `'turn'` says that the WebRTC connection runs through a TURN server.
         way: connection.relayed || obstacle?.reason === 'turn' ? 'relayed' : 'direct',
         obstacle
       }

@@ -37,8 +37,9 @@ export interface QueuedCall {
 }
 
 /**
- * A call's entry in the queue. It is a class, because after a burst V8 would allocate object
- * literals in the old generation.
+ * A call's entry in the queue. It is a class for the sake of the garbage collector. In a burst,
+ * many entries live long. V8 would then allocate all later object literals from the same place in
+ * its old generation, where they are expensive to collect.
  */
 export class QueueEntry {
   readonly number: number
@@ -154,7 +155,7 @@ export class CallQueue {
     return true
   }
 
-  /** False if the queue is empty. */
+  /** Refuses the call that has waited longest. Returns false if the queue is empty. */
   refuseOldest(): boolean {
     const entry = this.#dequeue(false)
     if (entry !== undefined) this.#refuse(entry, 'full')
@@ -289,6 +290,7 @@ export class CallQueue {
 
   #refuse(entry: QueueEntry, reason: QueueRefusal): void {
     if (reason !== 'full') this.noteOverload(entry)
+    // `false` says that the call was not served, so its time does not count as a latency.
     this.leave(entry, false)
     entry.call.refuse(reason)
   }

@@ -5,12 +5,14 @@
  *
  * 1. Absent tabs do not count while a server is reachable. Say that Ada and Ben close their tabs,
  *    which keep their places in the ring for minutes. Cy's write must not fail for lack of their
- *    answers. The writes that they acknowledged are also on a server, unless none was reachable
- *    then. So one server serves its visitors, however many have come and gone.
+ *    answers. Cy's read does not need them either: the writes that they acknowledged are also on a
+ *    server, unless no server was reachable at that time. So one server is enough for its visitors,
+ *    however many have come and gone.
  * 2. If the cluster has only two servers, and one is known to be gone, the other serves devices
  *    alone. No peer could stand in for the missing one, so waiting would gain nothing.
  * 3. For a *full replica*, a member that stores every key, only the members that are online count.
- * 4. A server in *island mode* counts alone, for itself and for its clients.
+ * 4. A server in *island mode* is cut off from the majority, and goes on with its own replica. It
+ *    is then the only peer that counts, for its own calls and for those of its clients.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
@@ -35,10 +37,9 @@ interface Counting extends Routing {
 }
 
 /**
- * Like {@link countedOf}, but also applies the rules 2 and 4. A server is in *island mode* while it
- * is cut off from the majority, and serves its clients from its own replica. Rule 2 applies only to
- * the calls of devices. A program that runs on a server still needs both servers, because it relies
- * on each acknowledged write being on two disks.
+ * Like {@link countedOf}, but also applies the rules 2 and 4. Rule 2 applies only to the calls of
+ * devices. A program that runs on a server still needs both servers, because it relies on each
+ * acknowledged write being on two disks.
  */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
   for (const island of routing.islands.servers)

@@ -110,6 +110,8 @@ export class LocalEntries {
     visit: (entry: Entry | undefined, ref: EntryRef) => void
   ): Promise<void> {
     const { storage, clock } = this.#run
+    // Both measure how long the thread has worked: `slice` for the pauses between rows, and
+    // `wholeRead` for one pause at the end.
     const [slice, wholeRead] = [new TimeSlice(clock), new TimeSlice(clock)]
     for (let start = 0; start < refs.length; start += batchEntries.read) {
       const batch = refs.slice(start, start + batchEntries.read)
@@ -133,6 +135,8 @@ export class LocalEntries {
   async merge(entries: readonly Entry[]): Promise<void> {
     for (let start = 0; start < entries.length; start += batchEntries.merge) {
       const batch = entries.slice(start, start + batchEntries.merge)
+      // An entry without a key is a grave. `dugMs` is the cluster time at which its tombstone was
+      // reaped. The entry does not have that time, so the latest cluster time is used.
       const dugMs = this.#run.ringPeer.time.latestMs
       const graves = batch
         .filter(({ key }) => key === undefined)

@@ -149,7 +149,7 @@ export class Mailboxes {
    * Resolves when the replica has stored the segments that the page shows on a first visit, or has
    * failed to. That needs no network, because the page has downloaded them. Then every mailbox is
    * checked, because it may have news by now. `advanced` is called after each step of the driver
-   * during the wait.
+   * during the wait, so that those who wait for the peer's start can see that it makes progress.
    */
   async storeShown(advanced: (() => void) | undefined): Promise<void> {
     await this.#until(() => {
@@ -166,7 +166,10 @@ export class Mailboxes {
     return this.#until(() => (isOutboxEmpty() && this.haveOwnWrites) || cannotUpload(), timeoutMs)
   }
 
-  /** Tries every relay, and rejects if one has failed. */
+  /**
+   * Erases the mailboxes, or with `false` opens erased ones again. It tries every relay, and
+   * rejects if one has failed.
+   */
   async setErased(isErased: boolean): Promise<void> {
     if (this.#connection.signal.aborted) throw this.#connection.signal.reason
     const results = await Promise.allSettled(this.#syncs.map(sync => sync.setErased(isErased)))

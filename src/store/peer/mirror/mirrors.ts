@@ -60,6 +60,7 @@ export class Mirrors {
    */
   addRendered(rendered: Rendered): void {
     const isOlder = rendered.readAt < (this.#changedAtMs.get(rendered.list) ?? 0)
+    // Rows that already have a subject are left as they are: a live value has begun with them.
     if (isOlder && !this.#subjectsOfRendered.has(rendered)) outdatedRows.add(rendered)
   }
 
@@ -147,8 +148,7 @@ export class Mirrors {
       })
     }
     // A caller may await a put and then begin a watch, which must show that put. A mirror that
-    // other readers have begun may not have it yet, or may have a smaller limit. So it catches up
-    // first.
+    // other readers have begun may not have the put yet, so it catches up first.
     if (isShared) catchUp()
     // The first result waits while the mirror has only the first pages of a download
     // (`isFirstLoad`). It also waits while a shared mirror is still loading the further items that

@@ -140,9 +140,10 @@ class PatchDecoder {
     const { seal, isEarly } = this.#reader
     const serversMs = this.#engineLink.clock.wallMs() - this.#engineLink.clockLeadMs
     this.#seal ??= sealWithKey(seal.cluster, seal.tag, seal.key)
-    // `seen` is what the context says that its holder has read. If the item's value has expired,
-    // `seen` also carries the creation time for the value that a write would put in its place. That
-    // time goes by the servers' clocks: this device's time, less how far its clock is ahead of
+    // `seen` is what the context says that its holder has read. For a value that can expire, `seen`
+    // also says when the value was created, which tells an edit of the old value from a new value
+    // under the same key. If the value has expired, a write would begin a new one, so that time is
+    // now. It goes by the servers' clocks: this device's time, less how far its clock is ahead of
     // theirs. An early read comes before the engine has started, and leaves that time out.
     const seen = isEarly ? seenEarly(record) : seenByWriter(record, serversMs)
     return sealContext(this.#seal, fromMapKey(this.#prefix + name), seen)

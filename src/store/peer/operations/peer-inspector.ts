@@ -32,7 +32,10 @@ export interface ReplicaInfo {
 }
 
 export interface InspectOptions {
-  /** The JSON of `coordinators` from an earlier run. Any other text is ignored. @default none */
+  /**
+   * The JSON of an earlier inspector's `coordinators`. The new inspector begins with those peer
+   * ids. Any other text is ignored. @default none
+   */
   readonly saved?: string | null | undefined
 }
 
@@ -44,7 +47,10 @@ export interface PeerInspector {
   replicas(key: KeyInput): Promise<readonly ReplicaInfo[]>
   /** The vector clock in a context. Throws `ERR_CONTEXT_*` as a put does. */
   clock(key: KeyInput, context: ContextInput): CausalContext
-  /** The peer id behind each `replicaOf(actor)` in a clock, for members that run an inspector. */
+  /**
+   * Tells which peer has coordinated the writes of an actor in a clock. It maps `replicaOf(actor)`,
+   * the id of the actor's storage, to a peer id. Only members that run an inspector are listed.
+   */
   readonly coordinators: Live<Readonly<Record<string, string>>>
   /** Ends the reports to other inspectors. They also end when the peer stops. */
   stop(): void

@@ -62,10 +62,10 @@ const completeSpansMax = 32
 
 /**
  * Cuts the complete spans short at `name`, an item that is new to the device. Say that a device has
- * all messages of a chat, up to 99, and later reads number 199 alone. The list has changed since it
- * was complete, so the span around 199 now ends before that item, and a range that includes it no
- * longer counts as whole. A span within the `current` spans is not cut, because a live feed brings
- * all new items there.
+ * all messages of a chat, up to 99, and later reads number 199 alone. It may then lack 100 to 198
+ * too, and other new items. So the span around 199 now ends before that item, and a range that
+ * includes 199 no longer counts as whole. A span within the `current` spans is not cut, because a
+ * live feed brings all new items there.
  */
 export function endedBefore(
   spans: readonly Span[],

@@ -32,7 +32,8 @@ interface Commit {
 
 export class ReplicaSource implements ListSource {
   readonly watched: WatchedList
-  // This source never reads from the owners, so `isFilling` and `isFilledBy` are always false.
+  // Other sources read from the owners to *fill* a live query that lacks items. This source never
+  // does, so `isFilling` and `isFilledBy` are always false.
   readonly isFilling = false
   readonly downloaded: readonly Span[] = []
   /** True during a first download, and until its last commit is applied. */
@@ -87,8 +88,9 @@ export class ReplicaSource implements ListSource {
   }
 
   /**
-   * Called when the *windows*, the results of the list's live queries, have changed. It waits until
-   * they have all that the disk can give them, and then follows the loaded spans.
+   * Called when the *windows*, the results of the list's live queries, have changed. A window may
+   * then need items that are not in memory. This waits until the watch has loaded those from the
+   * disk, and then marks the loaded spans as followed.
    */
   fillWindows(): void {
     const { loaded, failed } = this.#dependencies
@@ -180,8 +182,9 @@ export class ReplicaSource implements ListSource {
     const { peer, watched, itemReceived } = this.#dependencies
     // `true` says that the record comes from the list's own source, and not from some other read.
     watched.items.applyAnswer(key, record, true)
-    // The other watches of this key get the record too. `false` says that it is not *unproven*, so
-    // they take it as the owners' full answer.
+    // The other watches of this key get the record too. The last argument is `isUnproven`, which
+    // marks a record from a replica that may lag. It is false, because a full replica answers its
+    // own reads, so its record counts as the owners' answer.
     itemReceived(key, record, false)
     peer.view.overlay.confirmed(key, record)
   }
