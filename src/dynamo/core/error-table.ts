@@ -154,12 +154,14 @@ export interface ErrorTable {
   ERR_NOT_KNOWN_YET: 'QuorumError'
   /**
    * On the command line, the key has several concurrent values, so nothing was written. In a
-   * program, there are three causes. An update was made on top of an earlier edit that failed at
-   * the same moment. Or others went on changing the key of `agree`, or a row of `derive`. Or
-   * another entry is at the destination of a move, and `details.refusal` is `'entry exists'`.
+   * program, the call does not fit the present state of the data, and the message says why. For
+   * example, an update was made on top of an earlier edit that failed at the same moment. Or others
+   * went on changing the key of `agree`, or a row of `derive`. Or another entry is at the
+   * destination of a move, and `details.refusal` is `'entry exists'`.
    * @remedy On the command line, look at the values with `dynamesh get`, and repeat the command
-   * with `--resolve`. Repeat an update or an `agree`. For `derive`, let only one version of `rows`
-   * write the list. For a move, give another `newId`.
+   * with `--resolve`. In a program, follow the message. An update can be repeated. Before you
+   * repeat an `agree`, read its value, because the call may have taken effect. For `derive`, let
+   * only one version of `rows` write the list. For a move, give another `newId`.
    */
   ERR_CONFLICT: 'QuorumError'
   /**

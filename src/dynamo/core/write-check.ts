@@ -26,8 +26,9 @@ export interface CheckedWrite {
   /** How long ago the client's device accepted the write. It is 0 while the caller still waits. */
   readonly ageMs: number
   /**
-   * True if other owners may have writes that `before` lacks. The coordinator then ignores the
-   * validator's verdict, reads the key from those owners, and calls the validator again.
+   * True if other owners may have writes that `before` lacks. A refusal is not final then: the
+   * coordinator reads the key from a majority of the owners, and calls the validator again. If the
+   * validator accepts the write, it is stored without such a read.
    */
   readonly mayLag: boolean
 }

@@ -70,7 +70,7 @@ export interface LanCluster {
   readonly cluster: string
   /**
    * One key pair for each of the cluster's secrets, derived from that secret. A secret is the
-   * password that the members share, and there are two while one replaces another.
+   * password that the members share, and there are several while one replaces another.
    */
   readonly clusterKeys: readonly Identity[]
   /** The ids of the keys that may sign the cluster's tickets. */

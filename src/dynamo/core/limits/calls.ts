@@ -99,7 +99,8 @@ export const walksCachedMax = 2048
 export const requestsInFlightMax = 4096
 /**
  * Bytes of keys and values that this peer's own callers may have in flight; past it the oldest
- * write that has not begun yet fails with `ERR_OVERLOADED`.
+ * requests that have not begun yet fail with `ERR_OVERLOADED`, until the new write fits. If it
+ * still does not fit, it fails itself.
  */
 export const requestBytesInFlightMax: number = 64 * 1024 * 1024
 /**

@@ -59,9 +59,9 @@ export interface UnsignedMember {
   /** Multiaddr texts by which it can be dialled, best first. */
   readonly addresses: readonly string[]
   /**
-   * Departures are numbered, so that departed members are forgotten in the order in which they
-   * went. In a record with the status `left` or `evicted`, this is that number, one above the
-   * highest that the issuer knew. In any other record it is 0.
+   * Departures are numbered. In a record with the status `left` or `evicted`, this is that number,
+   * one above the highest that the issuer knew. In any other record it is 0. A view forgets the
+   * departures with the lowest numbers first, except that it forgets durable members last.
    */
   readonly ending: number
   /** Who signed: the peer itself, or for `evicted` possibly another. */

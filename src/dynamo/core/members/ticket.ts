@@ -244,7 +244,7 @@ function suffixOf({ ending, label }: Grant): Uint8Array | undefined {
 
 function writeGrant(out: Writer, grant: Grant, lastSuffix: Uint8Array): void {
   const { prefix, read, write, itemsMax = 0, exact = false } = grant
-  // `true` writes a field even if it is empty. An empty prefix is valid, and covers all keys.
+  // `true` writes a field even if it is empty. An empty prefix is valid (`Grant`).
   out.bytes(1, prefix, true)
   out.bool(2, write)
   out.bool(3, read)

@@ -16,8 +16,9 @@ import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
 
 /**
- * The rules of one *round*, which is one matching. The first round allows a partition one owner in
- * each zone, and each further round allows one more. Owners from earlier rounds stay.
+ * The rules of one *round*, which is one matching. They say which peers take part, how many owners
+ * a partition should have afterwards, and how many of those may share a zone. Owners from earlier
+ * rounds stay. `assignment.ts` decides the order of the rounds.
  */
 export interface Round extends Places {
   /** Whether a peer takes part; one entry per peer. */

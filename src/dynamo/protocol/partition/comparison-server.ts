@@ -8,11 +8,11 @@
  * `isBelowPartitions` is true for a single partition, and for a part of one. An *entry* of the trie
  * stands for one key.
  *
- * When this peer has a *gap*, which is a partition that it owns but has yet to receive, several
- * others may hold the same copies of it, and each would send them. So the first peer that asks with
- * more records than are here becomes the partition's *donor*, under a lease that lasts while it
- * keeps sending. The others are told to ask later, and then find no difference. So each record
- * travels about once.
+ * This peer may lack copies of a partition, for example because it has a *gap*, which is a
+ * partition that it owns but has yet to receive. Several others may then hold the same copies, and
+ * each would send them. So the first peer that asks with more records than are here becomes the
+ * partition's *donor*, under a lease that lasts while it keeps sending. The others are told to ask
+ * later, and then find no difference. So each record travels about once.
  *
  * Replies cover only the copies that are on this peer's disk, because the asking peer may delete
  * its own copy once it learns that this peer has it.

@@ -82,8 +82,8 @@ export class KeyIndex extends Machine {
   #trimCursor = 0
 
   /**
-   * `hasShortVisits` is true for a peer in a page that is usually open only briefly. Such a peer
-   * saves the hashes of large partitions sooner after a write.
+   * `hasShortVisits` is true for a full replica, which is usually a page that is open only briefly.
+   * Such a peer saves the hashes of large partitions sooner after a write.
    */
   constructor(
     io: Io,

@@ -5,9 +5,9 @@
  *
  * For each kind, one dirty bit says that such a holder may lack some write. The bits are stored in
  * the batch of each write, so they are right after a crash too. A write is *shared* once another
- * member acknowledges it, or a mailbox has it. A write that was made offline never gets an
- * acknowledgement. It reaches the others by a Merkle exchange, so it counts as shared once a later
- * exchange with a member has succeeded.
+ * member acknowledges it, or a mailbox has it. A write may get no acknowledgement, for example if
+ * it was made offline. It then reaches the others by a Merkle exchange, so it counts as shared once
+ * a later exchange with a member has succeeded.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { none } from '../../core/containers/short-list.ts'

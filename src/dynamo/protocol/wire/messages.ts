@@ -5,8 +5,9 @@
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
  * into `wire.proto`.
  *
- * Some fields have private names. A `sum` is a Merkle hash, which is the sum of its entries'
- * hashes. A `turn` is the sequence id by which a sender keeps its puts in order.
+ * Some fields have private names. A `sum` is the hash of a set, made by adding up the hashes of its
+ * elements. The set may be a node of a Merkle trie, a list, or the graves of a partition. A `turn`
+ * is the sequence id by which a sender keeps its puts in order.
  *
  * The messages `visit` and `visitors` carry *presence*, such as who has a board open. A `room` is a
  * channel, and a *visitor* is one of its participants. A `Stay` is one visitor's session, and
