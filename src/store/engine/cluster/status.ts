@@ -143,8 +143,8 @@ export function plannerOf({ ringPeer, options, storage }: Run): PlanDependencies
 
 /**
  * Yields the keys in this peer's replica and those with unsent writes, in byte order. `ofReplica`
- * reads the replica, and merges the keys of the unsent writes into its order. A client without
- * stored copies does not load that code, and lists only its unsent writes.
+ * reads the replica, and merges the keys of the unsent writes into its order. A client has no
+ * replica and does not load that code, so it lists only its unsent writes.
  */
 export async function* keysOf(
   run: Run,

@@ -170,8 +170,9 @@ export class MailboxSync {
   pollIfDue(): void {
     if (this.#listedWallMs === undefined || this.#isInRound) return
     // A mailbox is marked as *whole* once it is known to have all of the group's data. This replica
-    // may learn that without any entry changing, as after an import or a sync with a member who is
-    // online. No change starts an upload then, so one is started here, to set the mark.
+    // may learn that it has all that data without any entry changing, as after an import or a sync
+    // with a member who is online. No change starts an upload then, so one is started here, to set
+    // the mark.
     if (this.#state === 'synced' && canMarkWhole(this.#exchange)) this.#scheduleUpload()
     const ageMs = Math.abs(this.#exchange.run.clock.wallMs() - this.#listedWallMs)
     const hasMissedPoll = ageMs >= 2 * syncMs.poll

@@ -59,7 +59,7 @@ export class Rounds {
     const { known, local, client, signal, run } = this.#exchange
     await known.open()
     // To remove Cy, Ada downloads the mailbox, and then announces a new link. If Cy uploads between
-    // those two steps, the group never gets that edit, so his device warns him of the edits that
+    // those two steps, the group never gets that edit, so her device warns her of the edits that
     // may be lost. `settle` marks the newest known segment as safe from that, if the segment is
     // older than Ada's two steps can take. Its age proves this only if no new link has been
     // announced, which an open gate shows.

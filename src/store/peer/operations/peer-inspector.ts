@@ -48,8 +48,9 @@ export interface PeerInspector {
   /** The vector clock in a context. Throws `ERR_CONTEXT_*` as a put does. */
   clock(key: KeyInput, context: ContextInput): CausalContext
   /**
-   * Tells which peer has coordinated the writes of an actor in a clock. It maps `replicaOf(actor)`,
-   * the id of the actor's storage, to a peer id. Only members that run an inspector are listed.
+   * Tells which peer has coordinated the writes of an actor in a clock. It maps `replicaOf(actor)`
+   * to a peer id. One peer may be listed under several such ids, because it may take a new one when
+   * it restarts. Only members that run an inspector are listed.
    */
   readonly coordinators: Live<Readonly<Record<string, string>>>
   /** Ends the reports to other inspectors. They also end when the peer stops. */

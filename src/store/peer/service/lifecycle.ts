@@ -75,8 +75,8 @@ export interface Started {
   /** True for a storage that knows of other members. */
   readonly hasMetOthers: boolean
   /**
-   * Resolves when the peer has indexed all keys in its storage. The start of a large store does not
-   * wait for that.
+   * Resolves when the peer has indexed all keys in its storage, or after `indexWaitMs` at the
+   * latest (`start.ts`). So a large storage may still be being indexed when this has resolved.
    */
   readonly indexed: Promise<void>
   /** Resolves when the storage becomes unusable and must be reopened. */

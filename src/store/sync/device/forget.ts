@@ -118,7 +118,7 @@ export async function forgetDevice(
   const leave = (peer: Forgetting): void => {
     const over = (): boolean => leaving.delete(peer)
     leaving.add(peer)
-    // The peer keeps the copies that it hands off, because the sign-out may still be refused.
+    // A full replica keeps the copies that it hands off, because the sign-out may still be refused.
     holdersOf(peer.run).beforeLeaving?.()
     void peer.leave().then(over, over)
   }

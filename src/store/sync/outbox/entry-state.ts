@@ -99,7 +99,7 @@ export class Waiting {
   isResend = false
   /**
    * True if the next edit of the key may continue this entry's *series*. Say that Ada, offline,
-   * sets a key to 1, 2 and 3. Each edit's entry replaces the one before, and takes the next number
+   * sets a key to 1, 2 and 3. Each edit's entry replaces the one before, and takes a higher number
    * in one series. If a backup of her device later sends 2, the owners ignore it for its lower
    * number (`continueSeries` in `entry.ts`).
    *

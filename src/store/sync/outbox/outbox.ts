@@ -221,7 +221,8 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of [...this.entries.at.refused.entries.values()])
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
-      // There are three cases (`retention.ts`):
+      // The first of these cases that applies decides (`retention.ts`). If none does, the write
+      // just stays.
       // - The write is all that the device has of its key, because the acknowledgement brought no
       //   copy to cache. The key is read from the owners.
       // - A restore of the servers might still need the write, so it stays.

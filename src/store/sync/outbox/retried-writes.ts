@@ -58,7 +58,8 @@ export class RetriedWrites {
 
   /**
    * Answers a repeated call without executing it again. `request` is the id of the write that the
-   * call has made the first time.
+   * call has made the first time, or of a later call that has overwritten the key. If no such id
+   * was recorded, it is a fresh one.
    */
   answerAgain(
     key: Uint8Array,

@@ -208,9 +208,12 @@ export class Sender {
   }
 
   /**
-   * Asks the owners soon whether they have this delivered entry. Call it when a record of the
-   * entry's key has arrived without the entry's write. The write may be lost, or that record may
-   * only have been stale.
+   * Asks the owners soon whether they have this delivered entry. That is needed in two cases:
+   *
+   * - A record of the entry's key has arrived without the entry's write. The write may be lost, or
+   *   that record may only have been stale.
+   * - The owners knew the write already, so their acknowledgement did not say what the key holds
+   *   now, and brought no copy to cache.
    */
   verifySoon(entry: OutboxEntry): void {
     if (!this.#isGranted('read', entry)) return

@@ -76,12 +76,12 @@ export class ForwardedClients {
    * the answer was lost.
    */
   #greeted(client: PeerId, route: Route, isOpen: boolean, hello: Uint8Array): void {
-    // A new session replaces the client's earlier one, and any direct connection of the client too.
     const { handlers, ringPeer, network, direct } = this.#dependencies
     if (isOpen) return void this.#post(client, route, 'hello', handlers.helloForwarded(client))
     // The session is refused if the gateway is no durable member, or if the client is not admitted.
     if (!ringPeer.isDurable(route.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
       return void this.#post(client, route, 'closed', noBytes)
+    // The new session replaces the client's earlier one, and any direct connection of it too.
     this.close(client)
     if (direct.has(client)) {
       // The client has given up its connection to this peer, which has not noticed yet.
