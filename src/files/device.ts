@@ -47,7 +47,8 @@ export interface Row {
   readonly unsentSources?: readonly string[] | undefined
   /**
    * Other files with the same bytes, which the remote can copy if it has lost `from`. Say that this
-   * device has copied A to B, B to C, and now copies C. Then `from` is C, and this list is B, A.
+   * device has copied A to B and B to C, and the server has made both copies. If the device now
+   * copies C, then `from` is C, and this list is B, A.
    */
   readonly earlierSources?: readonly string[] | undefined
   /** True for a copy whose source another device has yet to upload. */

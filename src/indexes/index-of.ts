@@ -5,8 +5,9 @@
  *
  * A call that returns a promise waits until the index is whole and settled. *Whole* means that it
  * has been through the entire list, and *settled* that it has all that the device can know now.
- * Only `current` also waits until the index is *current*, which means that the list's change feed
- * has caught up. A live value does not wait, and shows what there is. `README.md` has the design.
+ * While the list's owners answer, that includes being *current*, which means that the list's change
+ * feed has caught up. Only the call `current` waits for that even while the device is offline. A
+ * live value does not wait, and shows what there is. `README.md` has the design.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Collection } from '../store/api/collections.ts'

@@ -126,8 +126,8 @@ export class SenderQueue {
 
   /**
    * Takes a new value of the inbox, and forgets the answered ids that are listed nowhere now.
-   * `isFresh` is true if the device has just written this value, and false if the back end has
-   * found it when it began to follow the inboxes.
+   * `isFresh` is true if this value has just been written. It is false if the back end has found it
+   * while its feed of the inboxes was still catching up, as after a start.
    */
   setInbox(inbox: InboxValue, isFresh: boolean): void {
     this.#inbox = inbox

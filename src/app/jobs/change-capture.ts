@@ -10,9 +10,9 @@
  *   write. A limit on the depth stops endless loops. Such a loop can pass through a *derived list*,
  *   which is a materialized view (`../derive/hook-depth.ts`). Say that `totals` is derived from
  *   `orders`, and a hook on `totals` writes to `orders`. The new row of `totals` must inherit the
- *   depth of that write, so the depth is stored. A collection is called *traced* if, like `orders`,
- *   it leads to a hook through a derived list. Only the writes of traced collections get this
- *   record.
+ *   depth of that write, so the depth is stored. A derived list with a hook, such as `totals`, is
+ *   called *traced*, and so is each collection that it is derived from, such as `orders`. Only the
+ *   writes of traced collections get this record.
  *
  * During a deploy, servers have different models. If this server's model cannot read a change, the
  * server does not write the history record, and leaves that to a worker, through the queue.

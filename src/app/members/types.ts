@@ -151,7 +151,7 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
    */
   remove(this: void, user: string): Promise<void>
   /**
-   * Leaves the team, once the server has this device's earlier actions and unsent writes. Fails
+   * Leaves the team, once the server has this device's earlier actions, writes and uploads. Fails
    * with `ERR_CONFLICT` for the last admin.
    *
    * @example await team.leave()

@@ -286,7 +286,10 @@ function addErrorOf(limited: LimitedWrite): string | undefined {
   return conditionErrorOfWrite(limited, undefined)
 }
 
-/** What earlier models have declared about the top-level field of this stored name. */
+/**
+ * What earlier models have declared about the top-level field of this stored name, if the type no
+ * longer has that field.
+ */
 const earlierOf = ({ write }: LimitedWrite, name: string): readonly EarlierField[] =>
   write.earlier?.filter(({ path }) => isSameData(path, [name])) ?? []
 

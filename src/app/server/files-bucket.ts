@@ -128,7 +128,7 @@ async function upload(
   const body = await openAsBlob(join(folder, path))
   const answer = await calls.run(
     async attempt => {
-      // The signature covers only the path and the size, so the file's hash is not computed.
+      // A bucket's `sign` uses only the path and the size, so the file's hash is not computed.
       const { url, headers } = await target.sign({ path, bytes, hash: '' })
       return fetchOnce(url, { method: 'PUT', headers, body }, attempt)
     },

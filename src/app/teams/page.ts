@@ -176,9 +176,9 @@ class PageTeams implements Teams, TeamDependencies {
   }
 
   /**
-   * Sends a change as an action. Only a change of the user's own membership waits for this device's
-   * earlier uploads, because those uploads need the rights that she has now. Any other change, such
-   * as removing another member, does not wait for them.
+   * Sends a change as an action. It waits for this device's earlier uploads only if the user leaves
+   * the team or changes her own role, because those uploads need the rights that she has now. Any
+   * other change, such as a join or the removal of another member, does not wait for them.
    */
   #send(input: Input): Promise<string> {
     const waitForFiles = 'user' in input && input.user === this.user

@@ -30,8 +30,8 @@ export const appNames = {
 export const isContent = (name: string): boolean => !name.startsWith('.') && name !== 'lost+found'
 
 /**
- * The folder's label, which says which cluster it belongs to. It is written last, at the first
- * start and by a restore.
+ * The folder's label, which says which cluster it belongs to. A start writes it only once the
+ * store is open. A restore moves it into the folder before all other files (`filling.ts`).
  */
 export interface AppLabel {
   readonly format: 1

@@ -250,9 +250,9 @@ const fileExistsError = (file: string): StoreError =>
 /**
  * Imports the backup file of the store that `unpack` has left in the folder, and returns true.
  *
- * `unpack` also leaves a description of its restore point. If that description is missing, an
- * operator has put the backup file there by hand. This function then imports nothing and returns
- * false, and the caller must import the backup file.
+ * `unpack` also leaves a description of its restore point. If that description is missing, the
+ * backup file is from an archive of `dynamesh backup`, which an operator has restored. This
+ * function then imports nothing and returns false, and the caller must import the backup file.
  */
 export async function importUnpacked(
   peer: Peer,
