@@ -111,8 +111,8 @@ class Simulation {
       damaged: () => this.#faults.victim,
       found: problem => this.#found(problem)
     })
-    // A *calm* run has a perfect network. Its only faults are that peers come and go, which may
-    // include crashes.
+    // A *calm* run has a perfect network. Its only faults are that peers join, leave or crash, and
+    // that wall clocks jump.
     const isMovingOnly = this.#profile.isCalm && !kinds.includes('crash')
     this.#movedReads = isMovingOnly
       ? new MovedReadChecks(this.#cluster, this.#history, problem => this.#found(problem))

@@ -19,8 +19,9 @@
  * | `lost`       | the bucket was emptied, or has space now  | claims and lists it anew    |
  * | `superseded` | another process has a newer claim         | refuses every call for good |
  *
- * An `unwritten` claim becomes `lost` once the bucket has space. Such a claim is never written
- * later: the process gives it up, and takes a new one.
+ * An `unwritten` claim is never written later. Once the bucket has space, the process gives it up.
+ * The claim is then `lost`, and the process takes a new one. But if another process has claimed the
+ * bucket meanwhile, the claim is `superseded`.
  */
 import { equalBytes, wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'

@@ -10,7 +10,9 @@
  *   replacement may take her write for the latest.
  * - The owner had a restart or a ring change in between, so it may have lost her write.
  *
- * A disk fault could lose her write too, so a simulation with disk faults does not use this class.
+ * A disk fault could lose her write too. A lost or rolled-back disk comes with a restart, and so is
+ * covered by the last case. A simulation in which a disk fails, is full or gets a flipped bit does
+ * not use this class (`ShownChecks.isFor`).
  */
 import { replicaOf, type PeerId } from '../../dynamo/core/identifiers.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'

@@ -3,11 +3,12 @@
  * from all others. It must still answer a get of that key with R=1. So whenever a peer is alone,
  * this check asks it for each key that it has shown.
  *
- * The check applies only without disk faults. It also asks only for keys that were shown in the
- * peer's present *run*, that is, since its last start: a key that was shown just before a crash
- * need not be on disk. A peer starts again after a crash or a stop, and also when it has lost its
- * disk and gets it back. Each start makes a new `ringPeer`, the object with the peer's protocol
- * state, so that object identifies the run.
+ * The check applies only without the faults that can cost a running peer its cache, such as a full
+ * disk (`cacheLosingKinds`). It also asks only for keys that were shown in the peer's present
+ * *run*, that is, since its last start: a key that was shown just before a crash need not be on
+ * disk. A peer starts again after a crash or a stop, and also when it has lost its disk and gets it
+ * back. Each start makes a new `ringPeer`, the object with the peer's protocol state, so that
+ * object identifies the run.
  *
  * One failure is excused. Ben deletes a key, and Ada's peer *hands over* the tombstone to new
  * owners. It keeps no cached copy of a delete, so it need not know that key any more.

@@ -192,11 +192,11 @@ export const isRoster = (value: unknown): value is Roster =>
  * Returns the id by which rosters name a link. It does not give the link's secret away, and a link
  * and its read-only form have the same id.
  *
- * Not only a roster has a field `replaces`. A link has one too, with a hash of each earlier link,
- * by which it proves that it succeeds them. That hash differs from this id on purpose. Say that Ada
- * has removed Cy. Cy can still read the roster, and so learns the id of the new link. If that id
- * served as the proof, she could make a link of her own that claims to replace the new one. To
- * compute the other hash, she would need the new link itself.
+ * Not only a roster has a field `replaces`. A link has one too, with a hash of each of the last few
+ * links before it, by which it proves that it succeeds them. That hash differs from this id on
+ * purpose. Say that Ada has removed Cy. Cy can still read the roster, and so learns the id of the
+ * new link. If that id served as the proof, she could make a link of her own that claims to replace
+ * the new one. To compute the other hash, she would need the new link itself.
  */
 export function linkIdOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh roster link 1'))

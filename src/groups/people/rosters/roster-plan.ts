@@ -167,9 +167,9 @@ function keepsOwnersKey(current: Roster | undefined, people: readonly ListedPers
 }
 
 /**
- * True if the person who has made this roster is no owner in it, as when Ada hands her group over
- * to Ben. Ada's device has generated the roster's link and owners' key, and so knows them. Ben must
- * therefore replace both.
+ * True if this roster has format 2, and the person who has made it is no owner in it. Say that Ada
+ * hands a group with roles over to Ben. Ada's device has generated the roster's link and owners'
+ * key, and so knows them. Ben must therefore replace both.
  */
 export function hasMakerSteppedDown(roster: Roster | undefined): boolean {
   return roster?.format === 2 && !ownersIn(roster).includes(roster.maker)
