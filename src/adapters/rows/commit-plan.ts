@@ -80,7 +80,7 @@ export class CommitPlan {
       const after = bytesAfter(operation)
       this.changed.set(text, after)
       growth += after - before
-      // A batch is a plain array, so one of its puts carries the share for the whole batch.
+      // A batch is a plain array, so its puts carry the share, which applies to the whole batch.
       if (operation.type === 'put') reserveShare = operation.reserveShare ?? reserveShare
     }
     const refusal = growth > 0 ? this.#start.refuse(this.#bytes, growth, reserveShare) : undefined

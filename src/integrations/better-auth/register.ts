@@ -108,8 +108,9 @@ export class Register {
 
   /**
    * `isRemoval` says that the changes remove an account or a login. Each written value then ends
-   * with `accountRemovalMark`. A server with a full disk keeps some space for urgent writes, and
-   * the mark lets this write use that space. So Ada can still sign out there.
+   * with `accountRemovalMark`. A server with a full disk keeps some space for urgent writes. A
+   * login may use only a part of that space, and the mark lets this write use all of it. So Ada can
+   * still sign out on a server that takes no more logins.
    */
   constructor(store: Store, key: Key, isRemoval = false) {
     this.#store = store

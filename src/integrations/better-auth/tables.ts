@@ -415,7 +415,7 @@ export class Tables {
   }
 
   /**
-   * The writes of a `'removal'` may use a server's reserved space, so that an account can be
+   * The writes of a `'removal'` may use all of a server's reserved space, so that an account can be
    * removed even when the storage is full. Clean-ups pass that purpose too.
    */
   #register(table: string, id: string, purpose?: Purpose): Register {

@@ -23,7 +23,7 @@
  * are deleted therefore still meets the snapshot.
  *
  * The *sync* is the connection of one `Doc` to the store. `signal` aborts when the sync ends,
- * because the app has stopped it or the peer.
+ * because the app has stopped it, or because the peer has stopped for any reason.
  */
 import { compareBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keyBytes } from '../../store/support/key-input.ts'

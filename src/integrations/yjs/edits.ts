@@ -227,8 +227,9 @@ export class Edits {
    * for a compaction. An overwrite is atomic, unlike a put and a delete.
    */
   #earlierCopy(): RangeEntry | undefined {
-    // Each visit writes under a new random `writer`, so another `writer` on this device means
-    // another visit. Only a record with a single part can be replaced by one write.
+    // A document gets a new random `writer` each time that it is opened. So another `writer` on
+    // this device is an earlier visit, or another tab that has the document open. Only a record
+    // with a single part can be replaced by one write.
     const { edition, writer } = this.#dependencies.items
     return this.#components.reader.records
       .filter(({ name }) => name?.edition === edition && name.writer !== writer && name.parts === 1)

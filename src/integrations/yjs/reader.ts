@@ -68,8 +68,8 @@ export class Reader {
   readonly #shown: { key?: Shown; log?: Shown } = {}
   #keyResults: readonly ApplyResult[] = []
   /**
-   * The result of each record that counts, by the record's `version`, which is a text that changes
-   * whenever the record is written again.
+   * The result of each record that counts, by the record's `version`. That is a text which changes
+   * when a record of one item is written again.
    */
   #recordResults = new Map<string, ApplyResult>()
   /**

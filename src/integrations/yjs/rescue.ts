@@ -38,8 +38,8 @@ export class Rescue {
 
   /**
    * Schedules a check, because the log has lost items. `editions` are the editions that counted
-   * before that loss. The check uses them, because by the time that it runs, the key may no longer
-   * list them.
+   * when that loss was noticed. The check uses them, because by the time that it runs, the key may
+   * no longer list them.
    */
   schedule(editions: Editions): void {
     const { peer, environment } = this.#dependencies

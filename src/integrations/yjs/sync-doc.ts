@@ -56,9 +56,11 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
  *
  * - If the document has at most 128 KiB, her device has saved all of it with the offline edit, and
  *   the text comes back.
- * - If it is larger, or she closes it within a moment of the delete, only the key comes back. Her
- *   `Doc` restores the text if it is still open. Otherwise she gets `ERR_DELETED` when she next
- *   opens the document.
+ * - If it is larger, only the key comes back. Her `Doc` restores the text if it is still open.
+ *   Otherwise she gets `ERR_DELETED` when she next opens the document.
+ *
+ * She can also get that error for a document of any size, if she edits it online and closes it
+ * within a moment of the delete.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])
  */

@@ -69,8 +69,8 @@ export interface DocStatus {
 export interface SyncedDoc {
   /**
    * Resolves when the stored document has been applied, or the sync has ended. Offline, it resolves
-   * with this device's copy of the document, or waits if the device has none. Rejects with
-   * `ERR_FORBIDDEN` if the ticket has no grant to read the key.
+   * once this device's copy of the document has been applied, or waits if the device has none.
+   * Rejects with `ERR_FORBIDDEN` if the ticket has no grant to read the key.
    */
   readonly loaded: Promise<void>
   /** A live value that says whether the document is loaded, and whether its edits are safe. */

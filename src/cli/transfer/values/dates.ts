@@ -7,8 +7,9 @@ import type { Readings } from './spellings.ts'
 
 export interface WrittenDate {
   /**
-   * The day under each order, like `2027-01-31`. An unambiguous date has the same day under both.
-   * An order that gives no real day is left out.
+   * The day under each order, like `2027-01-31`. A date that begins with its year, or has a month's
+   * name, has the same day under both. An order that gives no real day is left out, as month first
+   * is for `31/01/2027`.
    */
   readonly days: Readings<DateOrder>
   /** Like `14:30:00.000`. */
