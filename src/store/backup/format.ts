@@ -49,7 +49,7 @@ export interface SegmentHead {
   readonly hasBase: boolean
   /**
    * Marks a break in the stream. The first three marks are about what came before this segment, and
-   * the last two say that the holder writes nothing after it:
+   * the last two say that the holder has stopped sending commits to this stream:
    * - `resumed`: the server has started again, or has dropped rows that waited for their upload, to
    *   bound its memory. Unless the segment before says `stopped`, commits before this one may be in
    *   no segment.

@@ -46,8 +46,8 @@ export function throwIfAborted({ signal }: RestoreOptions): void {
 }
 
 /**
- * The first advice in each error about damage. An object that cannot be read may still be intact,
- * and an operator who skipped it at once would lose its data needlessly.
+ * The first advice in a restore's errors about damage. An object that cannot be read may still be
+ * intact, and an operator who skipped it at once would lose its data needlessly.
  */
 export const fixCauseFirst =
   'If a warning has named a cause, such as a permission, fix that and try again.'
