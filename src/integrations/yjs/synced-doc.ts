@@ -24,8 +24,10 @@ export interface DocOptions {
    * once synced with another member. At each start they also wait for the news in the mailbox,
    * unless its relay cannot be reached.
    *
-   * The founder of a group then waits until her first friend joins. So if her document should begin
-   * with some text, insert that where your app creates the invite, and not after `caughtUp()`.
+   * The device that has created the group waits for no other member if its peer has the option
+   * `founder`, which `dynamesh/groups` sets. Without that option, it waits until the first friend
+   * joins. So if the document should begin with some text, insert that where your app creates the
+   * invite, and not after `caughtUp()`.
    * @default false
    */
   readonly waitForGroup?: boolean | undefined

@@ -120,7 +120,7 @@ export interface PeerOptions {
   readonly r?: number | undefined
   /**
    * Durable acknowledgements that a `put` waits for (W). With fewer, the `put` fails. The exception
-   * is a user's device, which can write offline: see `durable`.
+   * is a peer whose option `durable` is false, such as a user's device, which can write offline.
    * @default 2, or N where N is less; 1 with `replicas: 'all'`
    */
   readonly w?: number | undefined

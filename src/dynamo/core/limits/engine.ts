@@ -311,8 +311,9 @@ export const forwardedClientsMax = 65_536
  */
 export const forwardedIdleMs = 300_000
 /**
- * Revocations that a peer remembers. Past it the oldest is forgotten, but only once the tickets
- * that clients had at the time of that revocation have expired, so a revoked client stays out. An
+ * Revocations that a peer remembers. Past it the oldest revocation of a peer that was no member is
+ * forgotten, but only once the tickets that clients had at that time have expired, so a revoked
+ * client stays out. Until then, revoking a further client fails with `ERR_MEMBERS_FULL`. An
  * operator's ticket can last longer than a client's, so give a `lifetimeMs` to operators that store
  * nothing.
  */

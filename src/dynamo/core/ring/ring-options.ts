@@ -24,7 +24,7 @@ export interface RingMember {
   readonly weight: number
   /** True for a peer that is meant to stay; see {@link RingOptions.durableOwners}. */
   readonly durable: boolean
-  /** The failure domain. `undefined` counts as a zone of its own; see `zones.ts`. */
+  /** The failure domain. `undefined` counts as a zone of its own. */
   readonly zone: string | undefined
 }
 
