@@ -33,6 +33,7 @@ import {
   hasDot,
   isEntry,
   isRemovable,
+  JSON_TEXT,
   REGISTER_NODE,
   TIME,
   UPGRADES_NODE,
@@ -43,7 +44,7 @@ import {
 import { hasAllRemovalAnnotations, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
 import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
-import { unreplaced } from './stamps.ts'
+import { isStamped, unreplaced } from './stamps.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
 
 /** One of the stores that are merged, at the node that is being merged. */
@@ -217,7 +218,10 @@ function mergedValues(
   return unreplaced(survivors(sides, hasReplaced), ([actor]) => upgraders.has(actor))
 }
 
-/** The latest value of each actor, of those that no side has dropped. */
+/**
+ * The latest value of each actor, of those that no side has dropped. A stamp is short, so Ada and
+ * Ben may get the same one if they create one entry at once. Their values both stay if they differ.
+ */
 function survivors(
   sides: readonly Side[],
   drops: (side: Side, value: Dotted) => boolean
@@ -228,7 +232,9 @@ function survivors(
   const remaining = [...all].filter(
     value => !sides.some(side => drops(side, value) && !hasDot(side.node, value))
   )
-  return [...new Map(remaining.sort(byTime).map(value => [value[ACTOR], value])).values()]
+  const nameOf = (value: Dotted): string =>
+    isStamped(value) ? value[ACTOR] + value[JSON_TEXT] : value[ACTOR]
+  return [...new Map(remaining.sort(byTime).map(value => [nameOf(value), value])).values()]
 }
 
 /**

@@ -167,7 +167,10 @@ export function unreplaced(
       // When a user dismisses a conflict, the shown value stays, and the losers are appended to its
       // stamp (`replacing`). A merge can then have that value twice, with the longer stamp and with
       // the shorter one. The longer stamp says all that the shorter one does, so the shorter goes.
-      const isCopy = next?.[COUNTER] === value[COUNTER] && next[ACTOR].startsWith(value[ACTOR])
+      const isCopy =
+        next?.[COUNTER] === value[COUNTER] &&
+        next[ACTOR].startsWith(value[ACTOR]) &&
+        next[JSON_TEXT] === value[JSON_TEXT]
       addPastOf(past, value)
       return next === undefined || !(isReplaced || isCopy)
     })

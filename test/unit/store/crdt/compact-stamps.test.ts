@@ -1,6 +1,7 @@
 /** Stamps and writers are stored in a short spelling, which loses nothing. */
 import { expect, test } from 'vitest'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { Actors } from '../../../../src/store/crdt/actors.ts'
 import { record, text } from '../../../../src/store/crdt/data-types.ts'
 import { storeOf, textOfStore } from '../../../../src/store/crdt/dot-store.ts'
 import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
@@ -56,4 +57,26 @@ test.each([
   `[1,[],[[],[["=",[[["abc${'x'.repeat(40)}",1,1,"0"]],[]]],["@w",null]]]]`
 ])('%s is malformed', stored => {
   expect(() => storeOf(stored)).toThrow(expect.objectContaining({ code: 'ERR_VALUE_MALFORMED' }))
+})
+
+test('two creations that get the same stamp keep both values, until one is dismissed', () => {
+  const format = dataTypeFormat({ of: record({ title: text() }) })
+  // Equal worlds give both pages the same clock and the same chance.
+  const [hers, his] = [ada, ben].map(peer =>
+    new World(prng(1)).open(peer).put(format, [], { title: peer })
+  )
+  const merged = format.merge(siblingsOf(hers, his))
+  const { value, conflicts } = format.read(siblingsOf(merged, hers, his))
+  expect([value, conflicts]).toMatchObject([{ title: ben }, { title: [{ value: ada }] }])
+  expect(format.merge(siblingsOf(his, hers))).toEqual(merged)
+
+  const actors = new Actors({ peerId: ada, hasRefused: false }, { bytes: n => new Uint8Array(n) })
+  const resolution = { conflicts: conflicts?.title ?? [] }
+  const dismissed = format.write(
+    siblingsOf(merged),
+    { title: ben },
+    { ...actors.writer('key', 1_900_000_000_000, false), resolution }
+  )
+  const after = format.read(siblingsOf(dismissed, hers, his))
+  expect([after.value, after.conflicts]).toEqual([{ title: ben }, undefined])
 })
