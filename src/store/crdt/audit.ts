@@ -15,6 +15,7 @@
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
 import { hasSeen, originOf } from './actors.ts'
+import { reassignedTags } from './byline-audit.ts'
 import { changesValues } from './conflict-audit.ts'
 import {
   ACTOR,
@@ -39,7 +40,7 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { originalsIn } from './originals.ts'
-import { isStamped } from './stamps.ts'
+import { isStamped, tagOf } from './stamps.ts'
 import { upgradersOf } from './upgrades.ts'
 
 /** The merged value before and after a write of this device. */
@@ -140,7 +141,8 @@ export function leavesIn(node: DotNode, path = ''): readonly string[] {
  * The fields of a record that the write *states*. To state a field is to write it with a new time
  * or dot, even if its value stays the same. A comparison of values would miss that: Ben writes the
  * old address again, while Ada has just changed it offline, and his later time wins over her
- * change. A field also counts as stated if it has gained or lost a conflict.
+ * change. A field also counts as stated if it has gained or lost a conflict, or if one of its values
+ * has got another writer.
  */
 export function statedFields(
   type: DataType<unknown>,
@@ -172,13 +174,16 @@ export function statedFields(
     )
   }
   const allUpgraders = mayUpgrade ? upgradersOf(before, after) : upgraders
+  const reassigned = reassignedTags(before, after, device)
+  const hasOtherWriter = (value: Dotted): boolean =>
+    reassigned.size > 0 && isStamped(value) && reassigned.has(tagOf(value))
   const changesRegister = (inner: DataType<unknown> | undefined, nodes: Sides): boolean =>
     namesBelow(nodes).some(name => {
       const below = sidesAt(nodes, name)
       if (name !== REGISTER_NODE) return changesRegister(inner?.typeAt?.(name), below)
       const [now, old, original] = below
       const change = { after: now.values, before: old.values, original: original.values }
-      return changesValues(inner, change, allUpgraders)
+      return changesValues(inner, change, allUpgraders) || now.values.some(hasOtherWriter)
     })
   const roots: Sides = [after.root, before.root, originalsIn(before)[0]?.root ?? emptyNode]
   // An `authored` record has a register at its root that says who has changed it last

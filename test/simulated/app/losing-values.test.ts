@@ -13,6 +13,15 @@ import {
 } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 import type { Dotted } from '../../../src/store/api/data-types.ts'
+import { bylineOf, tagIn } from '../../../src/store/crdt/bylines.ts'
+import {
+  leafOf,
+  storeOf,
+  textOfStore,
+  withChildren,
+  WRITERS_NODE
+} from '../../../src/store/crdt/dot-store.ts'
+import { bylinesOf } from '../../../src/store/crdt/writers.ts'
 import { outcomeOf } from '../../nodejs/app/model/plumbers.ts'
 import { checkedFirm } from './checked-firm.ts'
 
@@ -117,6 +126,28 @@ test('a client that checks nothing cannot add, drop or prepare a losing value', 
       return outcomeOf(peer.put(key, context, text, { w: 1 }))
     })
     expect([at, outcome]).toEqual([at, wanted])
+  }
+  expect(await conflicts()).toEqual(before)
+})
+
+test('nor can it rename, drop or obscure the writers of a closed field', async () => {
+  const { ben, conflicts } = await firmWithConflicts()
+  const before = await conflicts()
+  const asBen = (byline: string) => bylineOf(ben.id, tagIn(byline))
+  const forgeries: readonly ((bylines: readonly string[]) => readonly string[])[] = [
+    bylines => bylines.map(asBen),
+    bylines => bylines.slice(1),
+    bylines => [...bylines, ...bylines.map(asBen)]
+  ]
+  for (const forge of forgeries) {
+    const outcome = await ben.ask(async (_, peer) => {
+      const { texts, context } = await peer.get(key)
+      const store = storeOf(texts[0] ?? '')
+      const list = leafOf([forge(bylinesOf(store)).join(' '), 0, 0, '0'])
+      const root = withChildren(store.root, [[WRITERS_NODE, list]])
+      return outcomeOf(peer.put(key, context, textOfStore({ ...store, root }), { w: 1 }))
+    })
+    expect(outcome).toBe('You may not change the field owner.')
   }
   expect(await conflicts()).toEqual(before)
 })
