@@ -33,9 +33,11 @@ export interface Remarks<Value> {
    * merged from valid edits. It lists up to 100 faults.
    */
   readonly issues?: readonly SchemaIssue[]
+  /** Only there if the entry expires: that time. To undo its delete, pass this to `put`. */
+  readonly expiresAt?: number
 }
 
-const names = ['newerVersion', 'lastChange', 'conflicts', 'issues'] as const
+const names = ['newerVersion', 'lastChange', 'conflicts', 'issues', 'expiresAt'] as const
 
 /** The remarks that a read has, without its other members. */
 export function remarksOf<Value>(read: Remarks<Value>): Remarks<Value> {

@@ -66,51 +66,66 @@ export function mayHaveConflicts(node: DotNode): boolean {
   return false
 }
 
-/** The conflicts of an entry. */
+/**
+ * The conflicts of an entry. A value that an upgrade has made has no stamp, so `writerOfResult` is
+ * asked for its writer.
+ */
 export function conflictsIn<Value>(
   type: DataType<Value>,
   store: DotStore,
-  convert: Convert
+  convert: Convert,
+  writerOfResult?: (store: DotStore, path: Path, result: unknown) => string | undefined
 ): Conflicts<Value> | undefined {
   const bylines = bylinesOf(store)
-  const authorshipOf = ({ writes }: Candidate): Partial<Authorship> & { wallTimeMs: number } => {
+  const authorshipOf = (
+    { value, writes }: Candidate,
+    path: Path
+  ): Partial<Authorship> & { wallTimeMs: number } => {
     const stamped = writes.find(isStamped)
-    const writer = stamped && writerOf(stamped, bylines)
+    const isResult = !stamped && upgradersOf(store).has(writes[0][ACTOR])
+    const writer = isResult
+      ? writerOfResult?.(store, path, value)
+      : stamped && writerOf(stamped, bylines)
     const wallTimeMs = Math.max(writes[0][TIME], upgradeTimeOf(store, writes[0]))
     return { ...(writer !== undefined && { writer }), wallTimeMs }
   }
   const byField = new Map<string, Conflict[]>()
-  for (const register of registersIn({ type, node: store.root, path: [], nodeNames: [] })) {
+  for (const register of registersIn({ type, node: store.root, path: [], nodeNames: [] }, 2)) {
     const { path, winner, losers } = contestOf(register, store, convert)
-    const shown = { value: winner.value, ...authorshipOf(winner) }
+    if (losers.length === 0) continue
+    const shown = { value: winner.value, ...authorshipOf(winner, path) }
     const conflicts = losers.map(each => ({
       path,
       value: each.value,
-      ...authorshipOf(each),
+      ...authorshipOf(each, path),
       shown
     }))
     const field = path.join('.')
-    if (conflicts.length > 0) byField.set(field, [...(byField.get(field) ?? []), ...conflicts])
+    byField.set(field, [...(byField.get(field) ?? []), ...conflicts])
   }
   const conflicts: Conflicts = Object.fromEntries(byField)
   return byField.size === 0 ? undefined : conflicts
 }
 
-/** The registers below `parent` that keep their conflicts, and have several values. */
-function* registersIn(parent: Register): Iterable<Register> {
+/** The registers below `parent` that keep their conflicts, and have this many values or more. */
+export function* registersIn(parent: Register, valuesMin: number): Iterable<Register> {
   const { type, node, path, nodeNames } = parent
   if (type.keepsNoConflicts === true) return
-  if (type.accepts !== undefined && childOf(node, REGISTER_NODE).values.length > 1) yield parent
+  if (type.accepts !== undefined && childOf(node, REGISTER_NODE).values.length >= valuesMin)
+    yield parent
   for (const [name, child] of node.children) {
     const inner = type.typeAt?.(name)
     // A map's entry without a dot has been removed.
     if (inner === undefined || (isEntry(name) && child.values.length === 0)) continue
-    yield* registersIn({
-      type: inner,
-      node: child,
-      path: [...path, type.fieldAt?.(name) ?? name.slice(1)],
-      nodeNames: [...nodeNames, name]
-    })
+    yield* registersIn(
+      {
+        type: inner,
+        node: child,
+        path: [...path, type.fieldAt?.(name) ?? name.slice(1)],
+        nodeNames: [...nodeNames, name]
+      },
+      valuesMin
+    )
   }
 }
 

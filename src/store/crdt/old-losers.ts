@@ -4,11 +4,24 @@
  * 200. `upgrade` takes only whole entries, so her value is put into the entry's *original*, its state
  * before the upgrade (`originals.ts`), and that is converted.
  */
-import type { DataType } from '../api/data-types.ts'
+import type { DataType, Dotted } from '../api/data-types.ts'
 import { valueAt, withValueAt } from '../support/value-path.ts'
-import type { Convert, Ending } from './conflicts.ts'
-import { isSameJson, type DotStore } from './dot-store.ts'
+import { registersIn, type Convert, type Ending } from './conflicts.ts'
+import {
+  byTime,
+  childOf,
+  emptyNode,
+  isSameJson,
+  latest,
+  REGISTER_NODE,
+  type DotStore
+} from './dot-store.ts'
 import { originalsIn } from './originals.ts'
+import { isStamped } from './stamps.ts'
+import { bylinesOf, writerOf } from './writers.ts'
+
+/** How many of the original's latest values are tried, to find the one that a result is made of. */
+const trialsMax = 32
 
 interface OldLosers<Value> {
   /** Shows a loser as `upgrade` would have converted it. */
@@ -20,6 +33,16 @@ interface OldLosers<Value> {
    * edited it. `endings` are the conflicts that her write ends.
    */
   readonly withOldChoice: (store: DotStore, endings: readonly Ending[], value: Value) => Value
+  /**
+   * The writer of the latest value from which `upgrade` has made this `result`. Ben's old app sets
+   * 7 euros, and Cem's then renames the bill. The 700 cents are Ben's, because a trial with other
+   * euros changes them, and one with another title does not.
+   */
+  readonly writerOfResult: (
+    store: DotStore,
+    path: readonly string[],
+    result: unknown
+  ) => string | undefined
 }
 
 export function oldLosersOf<Value>(
@@ -44,6 +67,31 @@ export function oldLosersOf<Value>(
     converter: store => (path, value, from) => {
       const entry = upgraded(store, from, old => withValueAt(old, path, value))
       return valueAt(entry, path) ?? value
+    },
+    writerOfResult: (store, path, result) => {
+      const [original] = originalsIn(store)
+      if (original === undefined) return undefined
+      const givesOther = (change: (old: Value) => Value): boolean => {
+        const entry = upgraded(store, original.version, change)
+        return entry !== undefined && !isSameJson(valueAt(entry, path), result)
+      }
+      if (givesOther(old => old)) return undefined
+      const source = [...registersIn({ type, node: original.root, path: [], nodeNames: [] }, 1)]
+        .map(each => ({
+          ...each,
+          write: latest(childOf(each.node, REGISTER_NODE).values) as Dotted
+        }))
+        .sort((a, b) => byTime(b.write, a.write))
+        .slice(0, trialsMax)
+        .find(({ type: field, node, path: at }) => {
+          const other = [field.read(emptyNode), 1, '1', true].find(
+            each => field.accepts?.(each) && !isSameJson(each, field.read(node))
+          )
+          return givesOther(old => withValueAt(old, at, other))
+        })
+      return source && isStamped(source.write)
+        ? writerOf(source.write, bylinesOf(original))
+        : undefined
     },
     withOldChoice: (store, [ending], value) => {
       if (ending?.oldChoice === undefined || type.fieldAt === undefined) return value

@@ -21,6 +21,7 @@ import type {
 } from '../../api/collections.ts'
 import type { Conflicts } from '../../api/conflicts.ts'
 import type { DataType } from '../../api/data-types.ts'
+import type { Remarks } from '../../api/remarks.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { withMissedMove } from '../../crdt/arrivals.ts'
 import { areOneEntry } from '../../crdt/common-history.ts'
@@ -64,10 +65,7 @@ import type { Random } from '../../../dynamo/ports/random.ts'
 
 type Siblings = readonly SiblingInfo[]
 
-export type Decoded<Value> = Pick<
-  Item<Value>,
-  'value' | 'values' | 'error' | 'newerVersion' | 'lastChange' | 'conflicts' | 'issues'
->
+export type Decoded<Value> = Pick<Item<Value>, 'value' | 'values' | 'error'> & Remarks<Value>
 
 export interface Format<Value> {
   /** Merges the siblings that can be read. Never throws. */
@@ -223,11 +221,11 @@ export function dataTypeFormat<Value>(
       ? { ...store, version }
       : upgradeOf(of, store, valueOf(store), version)
   }
-  const { converter, withOldChoice } = oldLosersOf(of, version, upgrade)
+  const { converter, withOldChoice, writerOfResult } = oldLosersOf(of, version, upgrade)
   const conflictsOf = (stored: DotStore): Conflicts<Value> | undefined => {
     if (!mayHaveConflicts(stored.root)) return undefined
     const store = upgraded(stored) ?? stored
-    return conflictsIn(of, store, converter(store))
+    return conflictsIn(of, store, converter(store), writerOfResult)
   }
   /**
    * An update that changes nothing gets the very bytes of the only sibling, by which the caller sees
@@ -498,7 +496,9 @@ function readEach<Part, Value>(
 ): Decoded<Value> {
   const parts = new Map<SiblingInfo, Part>()
   let error: StoreError | undefined
+  let expiresAt = 0
   for (const sibling of siblings) {
+    if (sibling.expiresAt !== undefined) expiresAt ||= keptExpiryMs(siblings)
     try {
       if (sibling.value !== undefined) parts.set(sibling, decode(sibling.value, sibling))
     } catch (cause) {
@@ -506,7 +506,10 @@ function readEach<Part, Value>(
     }
   }
   try {
-    if (parts.size > 0) return { ...merge([...parts.values()], [...parts.keys()]), error }
+    if (parts.size > 0) {
+      const read = { ...merge([...parts.values()], [...parts.keys()]), error }
+      return expiresAt === 0 ? read : { ...read, expiresAt }
+    }
   } catch (cause) {
     error = unreadable(cause)
   }
