@@ -127,8 +127,9 @@ export interface ErrorTable {
    */
   ERR_CONTEXT_TOO_LARGE: 'ContextError'
   /**
-   * `delete` was called without a context.
-   * @remedy Read the key first, or pass `force: true` to delete what this peer can see now.
+   * `delete`, or the `put` of a collection with a codec, was called without a context.
+   * @remedy Read the key first. Or pass `force: true` to delete what this peer can see now, and
+   * `null` to put a new entry.
    */
   ERR_CONTEXT_REQUIRED: 'ContextError'
   /**

@@ -19,7 +19,7 @@ export function mustNameExpiry(
 }
 
 /**
- * The same for a put that undoes the delete of an entry that had this expiry. It holds after that
+ * The same for a put or an update that undoes the delete of an entry that had this expiry. It holds after that
  * time too, or the undo would bring an expired door code back for good.
  */
 export function mustNameExpiryOfUndo(named: number | undefined, expiresAt = 0): void {
@@ -29,8 +29,8 @@ export function mustNameExpiryOfUndo(named: number | undefined, expiresAt = 0): 
 function expiryNotNamed(expiresAt: number): StoreError {
   return new StoreError(
     'ERR_OPTIONS',
-    'The entry expires, so a put must name expiresAt: a time, or Infinity to lift the expiry. ' +
-      'An update keeps it. Nothing was written.',
+    'The entry expires, so a put, or the undo of its delete, must name expiresAt: a time, or ' +
+      'Infinity to lift the expiry. An update keeps it. Nothing was written.',
     { details: { refusal: 'entry expires', expiresAt } }
   )
 }

@@ -293,8 +293,7 @@ class CollectedBatch {
         write = { ...write, seen: leavingOut(plan.seen, siblings.filter(step.spares)) }
       if (step === steps.at(-1)) break
       // The next step sees this step's value as the key's only sibling.
-      const own = value && this.dependencies.editor.sibling(value, current)
-      current = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
+      current = value ? [this.dependencies.editor.sibling(value, current, expiresAtMs)] : []
     }
     return write
   }
@@ -369,6 +368,7 @@ class CollectedBatch {
         ? { key, waitPolicy: this.dependencies.edits.isShown(key) ? 'never' : 'if-known' }
         : { key, context: contextInput(context) }
     const covered = editor.siblingsCovered(entryKey(list, id), context)
+    if (finalBytes) mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(covered, value))
     this.add(batchKey, {
       valueAfter: withNamedExpiry(valueAfter, expiresAtMs, covered, editor),
       expiresAtMs: expiresAtMs ?? 0,
@@ -389,6 +389,10 @@ class CollectedBatch {
         this.dependencies.notices.changeNotReturned(list)
       )
       if (value === undefined) return 'unchanged'
+      // An update that follows a delete in its batch finds no expiry to keep.
+      if (!hasValue(siblings))
+        mustNameExpiry(expiresAtMs, round?.siblings ?? [], this.dependencies.editor.nowMs)
+      mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(siblings, value))
       const bytes = bytesOf(siblings, value, round?.isKept)
       // Written again, a value that the owners have would win over a concurrent delete.
       const isStored =
@@ -511,8 +515,10 @@ function withNamedExpiry(
   editor: Editor
 ): Step['valueAfter'] {
   return (siblings, round) => {
-    // A put that is made to the device's copy replaces the owners' siblings all the same.
-    const replaced = round !== undefined && siblings === round.copy ? round.siblings : siblings
+    // A put replaces the owners' siblings also if it is made to the device's copy, or if it follows
+    // a delete in its batch.
+    const isIndirect = siblings === round?.copy || !hasValue(siblings)
+    const replaced = round !== undefined && isIndirect ? round.siblings : siblings
     mustNameExpiry(expiresAtMs, [...covered, ...replaced], editor.nowMs)
     return valueAfter(siblings)
   }

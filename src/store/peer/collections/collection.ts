@@ -50,6 +50,7 @@ import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import { Amending } from './amending.ts'
 import { checkedFormat } from './checked-format.ts'
+import { CodecUndo } from './codec-undo.ts'
 import type { Clearings } from './clearing.ts'
 import {
   checkedId,
@@ -130,6 +131,7 @@ export class Collections {
   readonly writings: WeakMap<object, EntryWriting> = new WeakMap()
   readonly #counts = new KnownCounts()
   readonly #deleted = new DeletedEntries()
+  readonly #codecUndo = new CodecUndo()
   readonly dropped: DroppedFields = new DroppedFields(list =>
     this.#dependencies.notices.fieldsDropped(list)
   )
@@ -375,23 +377,31 @@ export class Collections {
   ): CodecCollection<Value> {
     const { peer, engineLink, editor, strays } = this.#dependencies
     const format = codecFormat(definition)
-    const formats = this.formats(list, definition, id => strays.noticing([list, id], format))
+    const toRead = (id: string): Format<Value> => strays.noticing([list, id], format)
+    const formats = this.formats(list, definition, id =>
+      this.#codecUndo.of([list, id], toRead(id), plain(definition.codec), () => editor.nowMs)
+    )
     this.#definitions.set(list, definition)
     const encode = (value: unknown, before?: () => unknown): Uint8Array =>
       plain(definition.codec).encode(validated(definition.schema, value as Value, before))
     return {
-      ...collectionReads(this.#dependencies, list, formats),
+      ...collectionReads(this.#dependencies, list, this.formats(list, definition, toRead)),
       ...(isEncrypted(definition.codec) && { isEncrypted: true }),
       in: scope => this.#codecCollection(scopeOf(list, scope), definition),
       clear: options => this.#clear(list, formats, options),
-      put: async (id, context, value, options) => {
+      put: async (id, context, ...rest) => {
+        const [value, options] = rest
         const key = this.#keyToWrite(list, id)
+        editor.preparing(key, () => mustHaveValue(rest))
         const entryFormat = formats(id, options?.expiresAt)
         const { sealed } = entryFormat
         const replaced = editor.siblingsCovered(key, context)
         editor.preparing(key, () => mustNameExpiry(options?.expiresAt, replaced, editor.nowMs))
         const bytes = editor.preparing(key, () =>
           encode(value, () => entryFormat.read(replaced).value)
+        )
+        editor.preparing(key, () =>
+          mustNameExpiryOfUndo(options?.expiresAt, entryFormat.expiryOfUndone?.(replaced, value))
         )
         this.dropped.notePut(list, id, value)
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
@@ -416,7 +426,11 @@ export class Collections {
         const entryFormat = formats(id)
         editor.preparing(key, () => usableContext(context))
         this.#check(key, entryFormat)
-        const surviving = options?.force === true ? () => [] : survivorsOf(context)
+        const isForced = options?.force === true
+        entryFormat.noteDelete?.(
+          (isForced ? editor.siblingsShown(key) : undefined) ?? editor.siblingsCovered(key, context)
+        )
+        const surviving = isForced ? () => [] : survivorsOf(context)
         return editor.writeBlind(key, { surviving }, options, () =>
           peer.delete(key, context, withStepFlag(options, entryFormat))
         )
@@ -500,6 +514,7 @@ export class Collections {
         this.#dependencies.notices.changeNotReturned(list)
       )
       if (next === undefined) throw new Unchanged()
+      mustNameExpiryOfUndo(options?.expiresAt, format.expiryOfUndone?.(siblings, next))
       return next
     }
     const resolution = Reflect.get(Object(options), resolutionOption) as Resolution | undefined
@@ -577,6 +592,16 @@ export class Collections {
  */
 function withStepFlag<Options>(options: Options, format: Format<unknown>): Options {
   return format.check ? { ...options, [writeStep]: format } : options
+}
+
+/** Refuses `put(id, value)` in a collection with a codec. `rest` has the arguments after those two. */
+function mustHaveValue(rest: readonly unknown[]): void {
+  if (rest.length === 0)
+    throw new StoreError(
+      'ERR_CONTEXT_REQUIRED',
+      'A collection with a codec takes put(id, context, value), with the context of a read, or ' +
+        'null for a new entry. An update needs no context. Nothing was written.'
+    )
 }
 
 export function mustBeChange(change: unknown): void {

@@ -92,7 +92,7 @@ export class Editor {
         ...this.writer(key, change.isPut, name),
         resolution: change.resolution
       }),
-      sibling: (value, beside) => this.sibling(value, beside),
+      sibling: (value, beside) => this.sibling(value, beside, request.expiresAtMs),
       isExpired: () => this.#msUntilExpiry(request) <= 0
     })
     // An update may need this put's final value early: Ann adds a task, and types its title while
@@ -223,7 +223,8 @@ export class Editor {
     const isFinal = value !== undefined || (shown !== undefined && hasValue(shown.siblings))
     if (shown !== undefined) {
       const survivors = surviving(shown.siblings)
-      const written = value === undefined ? [] : [this.sibling(value, shown.siblings)]
+      const written =
+        value === undefined ? [] : [this.sibling(value, shown.siblings, request.expiresAtMs)]
       edit.setResult([...survivors, ...written], isFinal)
     }
     return this.#showDuring(edit, request, call)
@@ -320,9 +321,9 @@ export class Editor {
 
   /**
    * Wraps an unsent value of this tab as a sibling, for a merge. Like a stored sibling, it gets a
-   * later hybrid time than those `beside` it.
+   * later hybrid time than those `beside` it. An expiry of 0 means never.
    */
-  sibling(value: Uint8Array, beside: Siblings): OwnSibling {
+  sibling(value: Uint8Array, beside: Siblings, expiresAtMs = 0): OwnSibling {
     const { peerId, replicaId, clock } = this.#engineLink
     const time = hybridTime(
       clock.wallMs(),
@@ -335,7 +336,7 @@ export class Editor {
       writerReplica: replicaId,
       wallTimeMs: wallTimeMs(time),
       hybridTime: time,
-      expiresAt: undefined,
+      expiresAt: expiresAtMs || undefined,
       requestId: '',
       dot: `${replicaId}:0`
     }

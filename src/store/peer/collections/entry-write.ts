@@ -201,11 +201,13 @@ export class EntryWrite<Value> {
     const beside = standIn && edits.shown(edit.key)?.siblings
     const result = applied ?? this.#apply(others, isKept, beside)
     // A put that names no expiry is refused if the value that it replaces expires, and its
-    // `valueAfter` throws that error. So far it has seen only this device's copy, and Ben may have
-    // added an expiry at the owners. So it is called on the siblings that the copy lacks, only to
-    // let it throw.
-    const beyondCopy = this.#isOnCopy ? unseenIn(others, [...result.base, result.own]) : []
-    if (beyondCopy.length > 0) change.valueAfter(beyondCopy)
+    // `valueAfter` throws that error. So far it has seen only this device's copy or screen, and Ben
+    // may have added an expiry at the owners. So it is called on their siblings, without the put's
+    // own draft, only to let it throw.
+    if (change.isPut && applied !== undefined && others.some(({ expiresAt }) => expiresAt)) {
+      const replaced = unseenIn(others, [result.own])
+      if (replaced.length > 0) change.valueAfter(replaced)
+    }
     const value = this.#mergeWithUnseen(result, others)
     edit.setRequest(plan.requestId)
     if (applied === undefined) edits.show(edit)
@@ -246,11 +248,19 @@ export class EntryWrite<Value> {
    * latest expiry of the merged values counts. So if Ann's edit names an hour, and Ben's concurrent
    * value never expires, the merge never expires. If the call names an expiry, the siblings that
    * the change has seen do not count, because it replaces them.
+   *
+   * An edit that names none says nothing about the expiry. If Ann has added one since Ben's screen
+   * was drawn, his tick keeps hers. That needs a later write than the one on his screen, because a
+   * restored server may still have an expiry that was lifted since.
    */
-  #mergedExpiryMs(applied: AppliedChange, others: Siblings): number {
-    const { request } = this.#dependencies
-    const inherited = request.expiresAtMs === undefined ? others : unseenIn(others, applied.base)
-    return keptExpiryMs([...inherited, applied.own])
+  #mergedExpiryMs({ base, own }: AppliedChange, others: Siblings): number {
+    if (this.#dependencies.request.expiresAtMs !== undefined)
+      return keptExpiryMs([...unseenIn(others, base), own])
+    const expiresSince = ({ value, hybridTime, expiresAt }: SiblingInfo): boolean =>
+      expiresAt !== undefined &&
+      value !== undefined &&
+      base.every(each => each.hybridTime < hybridTime)
+    return keptExpiryMs(hasValue(base) && others.some(expiresSince) ? others : [...others, own])
   }
 
   #putOnCopy(copy: Siblings): AppliedChange | undefined {

@@ -63,6 +63,11 @@ test('so does the undo of a delete', async () => {
     await expect(peer.batch(batch => batch.put(codes, 'guest', value))).rejects.toMatchObject(
       refusal
     )
+    const putBack = (now: Value | undefined) => now ?? value
+    await expect(codes.update('guest', putBack)).rejects.toMatchObject(refusal)
+    await expect(peer.batch(batch => batch.update(codes, 'guest', putBack))).rejects.toMatchObject(
+      refusal
+    )
     await codes.put('guest', value, { expiresAt })
     expect((await peer.get([list, 'guest'])).siblings).toMatchObject([{ expiresAt }])
     // Another value is a new entry.
@@ -72,4 +77,89 @@ test('so does the undo of a delete', async () => {
   }
   await undo('records', record({ code: text() }), { code: '1234' }, { code: '5678' })
   await undo('texts', text(), '1234', '5678')
+})
+
+async function device() {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  const peer = await testing.device()
+  const expiresAt = Date.now() + 3_600_000
+  return {
+    peer,
+    expiresAt,
+    refusal: { code: 'ERR_OPTIONS', details: { refusal: 'entry expires', expiresAt } },
+    records: peer.collection('records', { of: record({ code: text() }) }),
+    values: peer.collection('values', { codec: json<string>(), merge: 'last-write-wins' })
+  }
+}
+
+test('so does a reset, which is a delete and a write in one batch', async () => {
+  const { peer, records, expiresAt, refusal } = await device()
+  for (const kind of ['put', 'update']) {
+    const reset = (options?: Pick<PutOptions, 'expiresAt'>) =>
+      peer.batch(batch => {
+        batch.delete(records, kind)
+        if (kind === 'put') batch.put(records, kind, { code: '5678' }, options)
+        else batch.update(records, kind, () => ({ code: '5678' }), options)
+      })
+    await records.put(kind, { code: '1234' }, { expiresAt })
+    await expect(reset()).rejects.toMatchObject(refusal)
+    await reset({ expiresAt: Infinity })
+    await reset()
+    expect((await peer.get(['records', kind])).siblings).toMatchObject([{ expiresAt: undefined }])
+  }
+})
+
+test('so does an undo in a collection with a codec', async () => {
+  const { peer, values, expiresAt, refusal } = await device()
+  const deletes = [
+    async () => values.delete('guest', (await values.get('guest')).context),
+    () => peer.batch(batch => batch.delete(values, 'guest'))
+  ]
+  for (const remove of deletes) {
+    await values.update('guest', () => '1234', { expiresAt })
+    await remove()
+    await expect(values.put('guest', null, '1234')).rejects.toMatchObject(refusal)
+    await expect(values.update('guest', now => now ?? '1234')).rejects.toMatchObject(refusal)
+    await expect(peer.batch(batch => batch.put(values, 'guest', '1234'))).rejects.toMatchObject(
+      refusal
+    )
+    // Another value is a new entry, and its delete ends the memory of the old one.
+    await values.put('guest', null, '5678')
+    await remove()
+    await values.put('guest', null, '1234')
+  }
+})
+
+test('reads and screens give the expiry, so that an undo can name it', async () => {
+  const { records, values, expiresAt } = await device()
+  await records.put('guest', { code: '1234' }, { expiresAt })
+  await records.put('owner', { code: '5678' })
+  expect(await records.get('guest')).toMatchObject({ expiresAt })
+  expect((await records.entries()).entries).toStrictEqual([
+    { id: 'guest', value: { code: '1234' }, expiresAt },
+    { id: 'owner', value: { code: '5678' } }
+  ])
+  const shown = values.live()
+  onTestFinished(shown.subscribe(() => undefined))
+  await until(() => shown.snapshot().isKnown)
+  const writes = [
+    values.put('guest', null, '1234', { expiresAt }),
+    values.update('guest', () => '5')
+  ]
+  expect(shown.snapshot().entries).toEqual([{ id: 'guest', value: '5', expiresAt }])
+  await Promise.all(writes)
+  expect(await values.get('guest')).toMatchObject({ value: '5', expiresAt })
+  await values.update('guest', same => same, { expiresAt: Infinity })
+  expect(shown.snapshot().entries).toEqual([{ id: 'guest', value: '5' }])
+})
+
+test("a codec's put says so if its context is left out", async () => {
+  const { values } = await device()
+  // @ts-expect-error -- The value is in the place of the context.
+  await expect(values.put('guest', '1234')).rejects.toMatchObject({
+    code: 'ERR_CONTEXT_REQUIRED',
+    outcome: 'none',
+    message: expect.stringContaining('put(id, context, value)')
+  })
 })

@@ -12,6 +12,7 @@ import {
   type Conflicts,
   type DataType,
   type Peer,
+  type StoreError,
   type ValueOf
 } from '../../../../src/entry/public.ts'
 import { conflictsByField, withWinners } from '../../../../src/store/api/losing-values.ts'
@@ -268,6 +269,50 @@ describe('on a ring', () => {
     await expect(cluster.ask(hers, peer => tick(peer, {}))).rejects.toMatchObject({
       details: { refusal: 'entry expires' }
     })
+  })
+
+  test.each<[string, (peer: Peer) => Promise<string | undefined>]>([
+    ['cached copy', async () => 'kept'],
+    [
+      'screen',
+      peer => {
+        const live = shared(peer).live()
+        return new Promise(
+          shown => void live.subscribe(({ isKnown, from }) => isKnown && shown(from))
+        )
+      }
+    ]
+  ])("an edit of yesterday's %s lifts no expiry that the owners have", async (_basis, open) => {
+    const cluster = await guardedCluster(1)
+    const [hers, his] = [await cluster.client(own('u')), await cluster.client(own('u'))]
+    const expiresAt = 4_000_000_000_000
+    /** Ada adds an expiry. Ben's page then opens, and he ticks before the owners have answered. */
+    const afterTick = async (id: string, tick: Act) => {
+      await cluster.ask(his, peer => shared(peer).put(id, pizza))
+      await cluster.run(60_000)
+      await cluster.stop(his)
+      await cluster.ask(hers, peer => shared(peer).update(id, old => old, { expiresAt }))
+      await cluster.start(his)
+      const refusal = await cluster.ask(his, async peer => {
+        expect(await open(peer)).toBe('kept')
+        return tick(peer).then(
+          () => undefined,
+          (error: StoreError) => error.details['refusal']
+        )
+      })
+      await cluster.run(60_000)
+      const item = await cluster.ask(hers, peer => shared(peer).get(id))
+      return [refusal, item.value?.isPaid, item.expiresAt]
+    }
+    expect([
+      await afterTick('1', peer => shared(peer).update('1', () => ticked)),
+      await afterTick('2', peer => shared(peer).put('2', ticked)),
+      await afterTick('3', peer => shared(peer).put('3', ticked, { expiresAt: Infinity }))
+    ]).toEqual([
+      [undefined, true, expiresAt],
+      ['entry expires', false, expiresAt],
+      [undefined, true, undefined]
+    ])
   })
 
   /** Ada and Ben put one entry while they are apart, over a `first` value. */
