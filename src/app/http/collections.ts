@@ -24,13 +24,13 @@ import type { PutResult } from '../../store/api/requests.ts'
 import { OutlinedEntry } from '../../store/peer/collections/outlined-entry.ts'
 import { resolveConflicts } from '../../store/peer/collections/resolve.ts'
 import { keyBytes, partBytes } from '../../store/support/key-input.ts'
-import { mustNameExpiry } from '../../store/support/named-expiry.ts'
+import { mustNameExpiry, mustNameExpiryOfUndo } from '../../store/support/named-expiry.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
 import { checkOf, type Check } from './checked-writes.ts'
 import { entryRow, plainError, shownEntry } from './entries.ts'
-import { entryContextOf, outlineIn, requestNameOf } from './entry-context.ts'
+import { entryContextOf, knownEntryIn, requestNameOf } from './entry-context.ts'
 import { eventsReply } from './events.ts'
 import { exactly } from './exact-codec.ts'
 import { HttpError } from './failures.ts'
@@ -87,7 +87,10 @@ export async function getEntry(call: Call): Promise<Reply> {
   if (kind === 'untyped' || error !== undefined) return jsonReply(entry)
   return outlined === undefined
     ? contextReply(entry, context)
-    : headerContextReply(entry, entryContextOf(key, outlined(id).outline(siblings)))
+    : headerContextReply(
+        entry,
+        entryContextOf(key, { outline: outlined(id).outline(siblings), expiresAt })
+      )
 }
 
 export async function putEntry(call: Call): Promise<Reply> {
@@ -99,14 +102,20 @@ export async function putEntry(call: Call): Promise<Reply> {
   mustBeWholeValue(call.request)
   const body = await call.body()
   const { options } = call.target
-  if (kind !== 'data type' || context !== undefined) await mustKnowExpiry(call, key)
+  const known = outlined && context !== undefined ? knownEntryIn(key, context) : undefined
+  if (kind !== 'data type' || context !== undefined)
+    await mustKnowExpiry(call, key, known?.expiresAt)
   const weight = weightOf(body) + (readsEntry ? await storedWeightOf(call, key) : 0)
-  if (outlined !== undefined && context !== undefined) {
-    const [outline, name] = [outlineIn(key, context), requestNameOf(context, body)]
+  if (outlined !== undefined && context !== undefined && known !== undefined) {
+    const name = requestNameOf(context, body)
     const written = await call.decoding(weight, () =>
-      call.adding(key, () => outlined(id).put(outline, jsonOf(body), name, options))
+      call.adding(key, () => outlined(id).put(known.outline, jsonOf(body), name, options))
     )
-    return contextReply(plainWrite(written), entryContextOf(key, written.outline))
+    const expiresAt = Number.isFinite(options.expiresAt) ? options.expiresAt : undefined
+    return contextReply(
+      plainWrite(written),
+      entryContextOf(key, { outline: written.outline, expiresAt })
+    )
   }
   // The other cases: a data type without a context, and a codec with or without one. Without a
   // context, a codec's value replaces whatever is stored now.
@@ -123,17 +132,20 @@ export async function putEntry(call: Call): Promise<Reply> {
 
 /**
  * Throws if the entry has an expiry, and the PUT names none. A data type's plain `put` needs no
- * such call, because it reads the entry and makes this check itself.
+ * such call, because it reads the entry and makes this check itself. If the entry is gone,
+ * `expiryWhenRead` counts, which is from the PUT's context.
  */
 async function mustKnowExpiry(
   { peer, withReadPermit, target }: Call,
-  key: Uint8Array
+  key: Uint8Array,
+  expiryWhenRead: number | undefined
 ): Promise<void> {
   const { expiresAt, timeoutMs } = target.options
   if (expiresAt !== undefined) return
   // If the entry cannot be read now, the write itself says what that means.
   const read = await withReadPermit(() => peer.get(key, { timeoutMs }).catch(() => undefined))
   mustNameExpiry(undefined, read?.siblings ?? [], 0)
+  if (!read?.values.length) mustNameExpiryOfUndo(undefined, expiryWhenRead)
 }
 
 export async function patchEntry(call: Call): Promise<Reply> {
@@ -190,7 +202,7 @@ export async function deleteEntry(call: Call): Promise<Reply> {
   mustGrantKey(call.login, key, 'read')
   const { options } = call.target
   if (outlined !== undefined && context !== undefined) {
-    const outline = outlineIn(key, context)
+    const { outline } = knownEntryIn(key, context)
     const read = await call.withReadPermit(() =>
       call.peer.get(key, { timeoutMs: options.timeoutMs })
     )

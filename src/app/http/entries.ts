@@ -9,6 +9,7 @@
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
+import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { utf8 } from '../../store/support/text.ts'
@@ -91,6 +92,7 @@ export function entryRow(
           id,
           value,
           ...annotations,
+          expiresAt: keptExpiryMs(item.siblings) || undefined,
           deleted: isChange ? value === undefined : undefined
         })
       : undefined,

@@ -8,6 +8,9 @@
  * Each context also has a random nonce. Say that Ada and Ben both read 3 likes, and both send 4.
  * Their contexts differ, so each adds one like. If Ada sends the same context with the same body
  * again, that is a retry, and counts once.
+ *
+ * A context also has the entry's expiry. If the entry is gone when Ada's write arrives, nothing else
+ * tells the server that she is bringing back a door code that must end.
  */
 import { concatBytes, fromBase64Url, toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -23,15 +26,26 @@ import { textOf, utf8 } from '../../store/support/text.ts'
 const checksumOf = (key: Uint8Array, text: string): string =>
   toBase64Url(sha256(concatBytes(sha256(key), utf8(text))).subarray(0, 6))
 
-export function entryContextOf(key: Uint8Array, outline: string): Uint8Array {
-  const text = `${toBase64Url(realEnvironment.randomBytes(9))} ${outline}`
+/** The state of an entry that a client knows. */
+interface KnownEntry {
+  readonly outline: string
+  /** 0 or `undefined` if the entry does not expire. */
+  readonly expiresAt: number | undefined
+}
+
+export function entryContextOf(
+  key: Uint8Array,
+  { outline, expiresAt = 0 }: KnownEntry
+): Uint8Array {
+  const text = `${toBase64Url(realEnvironment.randomBytes(9))} ${expiresAt} ${outline}`
   return utf8(`${checksumOf(key, text)} ${text}`)
 }
 
-export function outlineIn(key: Uint8Array, header: string): string {
+export function knownEntryIn(key: Uint8Array, header: string): KnownEntry {
   const decoded = textOf(fromBase64Url(header) ?? new Uint8Array()) ?? ''
-  const [, checksum, text = '', outline = ''] = /^(\S+) (\S+ (.+))$/s.exec(decoded) ?? []
-  if (checksum === checksumOf(key, text)) return outline
+  const [, checksum, text = '', expiresAt, outline = ''] =
+    /^(\S+) (\S+ (\d+) (.+))$/s.exec(decoded) ?? []
+  if (checksum === checksumOf(key, text)) return { outline, expiresAt: Number(expiresAt) }
   throw new StoreError(
     'ERR_CONTEXT_MALFORMED',
     'The Dynamesh-Context is not one of this entry. Read the entry, and send its context unchanged.'

@@ -228,6 +228,25 @@ test('an entry shows its issues and its expiry, and a PUT with a context respect
   expect([json['value'], json['expiresAt']]).toEqual([{ ...milk, done: true }, undefined])
 })
 
+test('a PUT that brings a deleted entry back by its context names its expiry', async () => {
+  const { send, items } = await shop()
+  const expiresAt = Date.now() + 3_600_000
+  const put = ({ context }: Answer, query = '') =>
+    send('PUT', path + query, JSON.stringify({ ...milk, done: true }), context)
+  const saved = await put(await send('GET', path), `?expiresAt=${expiresAt}`)
+  const read = await send('GET', path)
+  expect((await send('GET', '/collections/items/entries')).json['entries']).toMatchObject([
+    { expiresAt }
+  ])
+  expect((await send('DELETE', path, undefined, read.context)).status).toBe(200)
+  for (const earlier of [saved, read])
+    expect(await put(earlier)).toMatchObject({ status: 400, code: 'ERR_OPTIONS' })
+  expect((await put(read, '?expiresAt=Infinity')).status).toBe(200)
+  // Once the expiry is lifted, that of an earlier read no longer counts.
+  expect((await put(saved)).status).toBe(200)
+  expect((await items.get('milk')).expiresAt).toBeUndefined()
+})
+
 test('the route of conflicts names only what it takes', async () => {
   const { send } = await shop()
   const { headers } = await send('OPTIONS', conflictsPath)
