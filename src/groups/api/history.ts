@@ -128,11 +128,11 @@ export interface SignedHistory<Value> {
   /**
    * Undoes the change of a line: it sets the edited fields back, brings a deleted entry back, or
    * deletes an added entry. The restore has a line of its own. If Ada and Ben both restore the same
-   * line, it takes effect only once. A deleted entry comes back upgraded, and without its expiry.
+   * line, it takes effect only once. A deleted entry comes back upgraded, and with its expiry.
    *
    * It resolves to false if there is nothing to undo. It fails like a write. It also fails with
-   * `ERR_CONFLICT` if the line lacks its values, if its record has expired, or if it is the line of
-   * an edit and the entry has been deleted since.
+   * `ERR_CONFLICT` if the line lacks its values, if its record or its deleted entry has expired, or
+   * if it is the line of an edit and the entry has been deleted since.
    *
    * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin()) await past.restore(line)
    */

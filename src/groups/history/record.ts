@@ -33,6 +33,8 @@ export interface Change extends Difference, Pick<SignedLine, 'entry' | 'type' | 
   readonly version: number
   /** A delete has the entry's CRDT state in place of `before`. */
   readonly state?: string
+  /** A delete of an entry that expires has that time. */
+  readonly expiresAt?: number
 }
 
 export interface RecordBody extends Change, Pick<SignedLine, 'user' | 'lacksValues'> {}
@@ -156,6 +158,7 @@ function decoded(bytes: Uint8Array): RecordBody | undefined {
     Array.isArray(body.fields) &&
     body.fields.every(field => typeof field === 'string') &&
     (body.state === undefined || typeof body.state === 'string') &&
+    (body.expiresAt === undefined || isBelow(body.expiresAt, 2 ** 53)) &&
     // The encoder refuses a depth that would overflow the stack of a comparison.
     encodedIfFitting(body) !== undefined
   return isWellFormed ? (body as RecordBody) : undefined

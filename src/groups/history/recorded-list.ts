@@ -114,11 +114,15 @@ export class RecordedList {
     return dataTypeFormat(this.options).read([this.siblingOf(state)]).value
   }
 
-  /** Writes the CRDT state that `next` makes of the present one. `next` may throw to end the write. */
+  /**
+   * Writes the CRDT state that `next` makes of the present one. `next` may throw to end the write.
+   * Without `expiresAt`, the entry keeps its expiry.
+   */
   async writeStore(
     id: string,
     observe: EntryCheck,
-    next: (store: DotStore | undefined, writer: Writer) => DotStore
+    next: (store: DotStore | undefined, writer: Writer) => DotStore,
+    expiresAt?: number
   ): Promise<PutResult> {
     const { collections, editor } = this.#internals
     const inner = dataTypeFormat(this.options)
@@ -129,7 +133,7 @@ export class RecordedList {
       write
     }))
     const change = { isPut: false, valueAfter: () => undefined }
-    return editor.write(entryKey(this.name, id), formats(id), change, {})
+    return editor.write(entryKey(this.name, id), formats(id, expiresAt), change, { expiresAt })
   }
 
   /**

@@ -192,7 +192,13 @@ export class Recorder {
     const difference = differenceOf(values)
     if (type !== 'deleted') return { ...facts, ...difference }
     const state = stateOf(list, entry, siblings)
-    return { ...facts, fields: difference.fields, ...(state !== undefined && { state }) }
+    const { expiresAt } = read
+    return {
+      ...facts,
+      fields: difference.fields,
+      ...(state !== undefined && { state }),
+      ...(expiresAt !== undefined && { expiresAt })
+    }
   }
 
   async #storeOrExtendBurst(list: RecordedList, change: Change): Promise<void> {

@@ -32,6 +32,7 @@ import { fieldsOf } from '../../store/support/difference.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { hasFixedFields } from './line.ts'
 import type { PeerHistory } from './queries.ts'
+import type { Change } from './record.ts'
 import type { RecordedList } from './recorded-list.ts'
 
 /** Is thrown inside a write to cancel it, if the entry already is as it was before the change. */
@@ -49,14 +50,15 @@ export async function restore(
   if (type === 'added')
     return (await recorder.record(list, observe => list.observed(observe).delete(entry))).existed
   if (line.lacksValues === true) throw cannotRestore('Its record lacks the earlier value.')
-  const deletedState =
-    type === 'deleted' ? (await reader.record(list, line))?.body.state : undefined
+  const deleted = type === 'deleted' ? (await reader.record(list, line))?.body : undefined
   const restored = (present: DotStore | undefined, writer: Writer): DotStore =>
     type === 'deleted'
-      ? undeleted(deletedState, present)
+      ? undeleted(deleted, present, list.nowMs)
       : withEarlierFields(list, line, present, writer)
   try {
-    await recorder.record(list, observe => list.writeStore(entry, observe, restored))
+    await recorder.record(list, observe =>
+      list.writeStore(entry, observe, restored, deleted?.expiresAt)
+    )
     return true
   } catch (error) {
     if (error instanceof NothingToRestore) return false
@@ -67,11 +69,16 @@ export async function restore(
 /**
  * Returns the CRDT state that the record of a delete has kept, unless the entry is back already.
  */
-function undeleted(deletedState: string | undefined, present: DotStore | undefined): DotStore {
+function undeleted(
+  deleted: Change | undefined,
+  present: DotStore | undefined,
+  nowMs: number
+): DotStore {
   if (present !== undefined) throw new NothingToRestore()
-  if (deletedState === undefined)
+  if (deleted?.state === undefined)
     throw cannotRestore('Its record has expired, or is of another list.')
-  return decodeStoreText(deletedState)
+  if ((deleted.expiresAt ?? Infinity) <= nowMs) throw cannotRestore('Its entry has expired.')
+  return decodeStoreText(deleted.state)
 }
 
 /** Returns the entry's CRDT state after an edit that sets the line's fields to their old values. */

@@ -329,3 +329,22 @@ test('an object that replaces null is confirmed', async () => {
   for (const value of [null, { town: 'Bath' }]) await run(places.put('x', value))
   expect(await run(places.history.unconfirmed('x'))).toEqual([])
 })
+
+test('a restore brings back the expiry, and no entry whose time has passed', async () => {
+  const { ada, run, online, pass } = await family()
+  const { peer, items, past } = await online(ada)
+  await run(items.put('milk', milk))
+  const nowMs = (await run(past.lines()))[0]?.at ?? 0
+  const deleted = async (expiresAt: number) => {
+    await run(items.put('milk', milk, { expiresAt }))
+    await run(items.delete('milk'))
+    return (await run(past.bin()))[0] as SignedLine<typeof milk>
+  }
+  const expiresAt = nowMs + 3_600_000
+  await run(past.restore(await deleted(expiresAt)))
+  expect((await run(peer.get([items.list, 'milk']))).siblings).toMatchObject([{ expiresAt }])
+  const line = await deleted(nowMs + 30_000)
+  await pass(60_000)
+  await expect(run(past.restore(line))).rejects.toMatchObject({ code: 'ERR_CONFLICT' })
+  expect((await run(items.get('milk'))).value).toBeUndefined()
+})
