@@ -156,8 +156,8 @@ test('reads and screens give the expiry, so that an undo can name it', async () 
 
 test("a codec's put says so if its context is left out", async () => {
   const { values } = await device()
-  // @ts-expect-error -- The value is in the place of the context.
-  await expect(values.put('guest', '1234')).rejects.toMatchObject({
+  const put = values.put as (...input: readonly unknown[]) => Promise<unknown>
+  await expect(put('guest', '1234')).rejects.toMatchObject({
     code: 'ERR_CONTEXT_REQUIRED',
     outcome: 'none',
     message: expect.stringContaining('put(id, context, value)')
