@@ -292,12 +292,12 @@ describe('on a ring', () => {
       await cluster.run(60_000)
       await cluster.stop(his)
       await cluster.ask(hers, peer => shared(peer).update(id, old => old, { expiresAt }))
-      await cluster.start(his)
+      cluster.start(his)
       const refusal = await cluster.ask(his, async peer => {
         expect(await open(peer)).toBe('kept')
         return tick(peer).then(
           () => undefined,
-          (error: StoreError) => error.details['refusal']
+          (error: unknown) => (error as StoreError).details['refusal']
         )
       })
       await cluster.run(60_000)
