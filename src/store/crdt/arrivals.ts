@@ -1,10 +1,12 @@
 /**
  * Reads and writes what an entry of a data type remembers of its moves. That is a metadata node of
- * its CRDT state, the *store*. The node has up to two values, and a merge keeps the latest of each:
+ * its CRDT state, the *store*. The node has up to three values, and a merge keeps the latest of each:
  *
  * - The *arrival* is the entry's last move. If the entry is in two places, it belongs in the one
  *   with the later arrival. A move is dated after the arrival that it has seen, so Ben's move comes
  *   after Ada's even if her clock was ahead.
+ * - The *lineage* is written with the arrival. It names the entry's last moves, and the writes that
+ *   they have taken along.
  * - The *missed move* is the time of a move that has left this copy behind. Ada moves an entry,
  *   while Ben edits it offline. The old key then has two siblings: his value, and her tombstone,
  *   which is marked as that of a move. That mark tells readers that his entry may belong elsewhere.
@@ -29,8 +31,9 @@ import {
 } from './dot-store.ts'
 import { hashOf } from './upgrades.ts'
 
-/** The two values are told apart by these names, in the place of their actors. */
+/** The values are told apart by these names, in the place of their actors. */
 const arrivalActor = '>'
+const lineageActor = '='
 const missedActor = '<'
 /**
  * The limit on `Arrival.leftOut`. A field beyond it has no hash there, so it is taken for edited
@@ -38,6 +41,8 @@ const missedActor = '<'
  * moved entry, where the field would be lost.
  */
 const leftOutMax = 32
+/** The limit on each list of a `Lineage`. */
+const lineageMax = 8
 
 export interface Arrival {
   readonly timeMs: number
@@ -55,7 +60,22 @@ export interface Arrival {
   readonly leftOut: readonly string[]
 }
 
+/** What tells a moved entry's own past from that of other entries. Each list has the latest first. */
+export interface Lineage {
+  /**
+   * The ids of the moves that an edit may follow. Each begins with the replica id of its mover, and
+   * is normally the request id of the move's tombstone.
+   */
+  readonly moves: readonly string[]
+  /** Runs of the registers' values at the time of those moves, which stamps forget (`stamps.ts`). */
+  readonly runs: readonly string[]
+}
+
 interface Move {
+  /** What this move adds to the lineage. */
+  readonly lineage: Lineage
+  /** True if no edit that has missed an earlier move may follow beyond this one. */
+  readonly isBarrier?: boolean
   readonly from: EntryPath
   readonly to: EntryPath
   /** True if the arrival may name the key `from`. Otherwise it has only hashes of keys. */
@@ -85,11 +105,25 @@ export function arrivalOf(store: DotStore): Arrival | undefined {
   }
 }
 
+/** A hash of the key at which the entry that is now at `path` was before its first move. */
+export const originOf = (store: DotStore, path: EntryPath): string =>
+  arrivalOf(store)?.origin ?? shortHashOf(path)
+
+export function lineageOf(store: DotStore): Lineage {
+  const value = valueOf(store, lineageActor)
+  const json = value && parsed(value[JSON_TEXT])
+  const listAt = (index: number): readonly string[] => {
+    const list: unknown = Array.isArray(json) && json[index]
+    return Array.isArray(list) ? list.map(String) : []
+  }
+  return { moves: listAt(0), runs: listAt(1) }
+}
+
 /** The store after a move. */
 export function withArrival(store: DotStore, move: Move): DotStore {
   const { from, to, namesSource, wallMs } = move
   const last = arrivalOf(store)
-  const origin = last?.origin ?? shortHashOf(from)
+  const origin = originOf(store, from)
   const leftOut = [...new Set([...(move.leftOut ?? []), ...(last?.leftOut ?? [])])]
   const optional =
     namesSource || leftOut.length > 0
@@ -98,7 +132,15 @@ export function withArrival(store: DotStore, move: Move): DotStore {
   // The hash of the destination orders two moves of the same millisecond.
   const json = JSON.stringify([origin, shortHashOf(to), ...optional])
   const timeMs = timeAfter(valueOf(store, arrivalActor), Math.floor(wallMs))
-  return withValues(store, [[arrivalActor, 0, timeMs, json]])
+  const earlier = lineageOf(store)
+  const lineage = [
+    [...move.lineage.moves, ...(move.isBarrier ? [] : earlier.moves)],
+    [...move.lineage.runs, ...earlier.runs]
+  ].map(list => [...new Set(list)].slice(0, lineageMax))
+  return withValues(store, [
+    [lineageActor, 0, timeMs, JSON.stringify(lineage)],
+    [arrivalActor, 0, timeMs, json]
+  ])
 }
 
 /** Orders by the last move. An entry that has never moved comes first. */

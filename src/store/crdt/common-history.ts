@@ -11,7 +11,7 @@
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
 import { childOf, JSON_TEXT, latest, REGISTER_NODE, TIME, type DotStore } from './dot-store.ts'
-import { runsOf, shareRun, unstampedTimeOf } from './stamps.ts'
+import { isStamped, runsOf, shareRun, unstampedTimeOf } from './stamps.ts'
 
 /** The values of one register in each of two stores. */
 type Pair = readonly [readonly Dotted[], readonly Dotted[]]
@@ -49,6 +49,24 @@ export function shareHistory(one: DotStore, other: DotStore): boolean {
   // An unstamped write is known only by its time. If Ada has added "Milk" and "Tea" in one batch,
   // both have the same time, so their values of that time must agree too.
   return pairs.some(shareUnstampedTime) && !pairs.some(differAtOneTime)
+}
+
+/**
+ * Two runs of the store's present values, for the lineage of a move (`arrivals.ts`). A copy that was
+ * made of this store names those runs, however often the moved entry is edited afterwards. A store
+ * with editors needs none.
+ */
+export function presentRunsOf(store: DotStore): readonly string[] {
+  if (editorsOf(store).length > 0) return []
+  const values = registersOf(store.root, store.root).flatMap(([own]) => own.filter(isStamped))
+  // A value's own run comes first.
+  return values.slice(0, 2).flatMap(value => runsOf([value]).slice(0, 1))
+}
+
+/** True if the store is known only by its stamps, and one is long enough to have forgotten a run. */
+export function mayHaveForgotten(store: DotStore): boolean {
+  const isLong = ([values]: Pair): boolean => runsOf(values).length > 3
+  return editorsOf(store).length === 0 && registersOf(store.root, store.root).some(isLong)
 }
 
 function registersOf(one: DotNode, other: DotNode): readonly Pair[] {

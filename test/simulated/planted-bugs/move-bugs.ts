@@ -15,9 +15,17 @@ export const moveBugs: readonly PlantedBug[] = [
   {
     name: 'stray-borrows-rights',
     breaks: "a reader forwards another user's edit to a list that its writer may not write",
-    file: 'store/peer/collections/repair.ts',
+    file: 'store/peer/collections/repair-rights.ts',
     find: 'authorities.length === 0',
     replace: 'authorities.length >= 0',
+    foundBy
+  },
+  {
+    name: 'own-edit-carries-a-forbidden-one',
+    breaks: "a writer forwards another user's late edit inside her own",
+    file: 'store/peer/collections/repair-rights.ts',
+    find: 'if (earlier.has(write.request)) break',
+    replace: 'if (earlier.size > 0) break',
     foundBy
   },
   {

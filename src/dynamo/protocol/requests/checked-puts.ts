@@ -37,7 +37,12 @@ import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
-import { lateEditVerdict, moveUndoneBy, verdictAtDestination, type LateEdit } from './late-edits.ts'
+import {
+  lateEditVerdict,
+  kindOfMissedMove,
+  verdictAtDestination,
+  type LateEdit
+} from './late-edits.ts'
 import type { OpenReads } from './open-reads.ts'
 import type { OpenPutsDependencies } from './open-puts.ts'
 import type { PutAnswer } from './put-coordinator.ts'
@@ -188,7 +193,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     }
     // Then a missed move, and the validator.
     if (grants === undefined) return true
-    const move = moveUndoneBy(before, delta)
+    const move = kindOfMissedMove(before, delta)
     if (move === 'open' && call.followsMove !== true) {
       attempt.lateEdit = { key, client, grants, written, validator }
       return false

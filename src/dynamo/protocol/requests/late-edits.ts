@@ -18,7 +18,6 @@ import {
 import { partsOf } from '../../core/ring/two-part-key.ts'
 import { unknownDot } from '../../core/versions/dot.ts'
 import {
-  isDeleted,
   maximalSiblings,
   mergeRecords,
   nothingSuperseded,
@@ -33,17 +32,17 @@ export const lateEditVerdict: Verdict = {
 }
 
 /**
- * The kind of move that the write in `delta` has missed, if it would revive the entry. A move is
- * `'closed'` if it took the entry to other users or into another shape, and no edit can follow it.
- * Any other move is `'open'`, and {@link verdictAtDestination} decides.
+ * The kind of move that the write in `delta` has missed, if any. A move is `'closed'` if it took
+ * the entry to other users or into another shape, and no edit can follow it. Any other move is
+ * `'open'`, and {@link verdictAtDestination} decides. Ben's write is judged all the same if Cem's
+ * late edit has revived the entry already.
  */
-export function moveUndoneBy(
+export function kindOfMissedMove(
   before: StoredRecord,
   delta: WholeRecord
 ): 'open' | 'closed' | undefined {
   const [written] = delta.siblings
-  if (written === undefined || !before.siblings.some(isMoveTombstone) || !isDeleted(before))
-    return undefined
+  if (written === undefined || !before.siblings.some(isMoveTombstone)) return undefined
   const move = moveMissedBy(written, maximalSiblings(mergeRecords(before, delta)))
   if (move === undefined) return undefined
   // A tombstone has no payload, so a move stores its kind as the tombstone's `expiresAtMs`.

@@ -15,7 +15,8 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import type { BatchDependencies } from './batch.ts'
 import { entryKey } from './collection-reads.ts'
 import { codecFormat, plain } from './formats.ts'
-import { mayForward, unlessRefused, type Repair, type Site } from './repair.ts'
+import { codecMovesFrom, RepairRights } from './repair-rights.ts'
+import { unlessRefused, type Repair, type Site } from './repair.ts'
 
 export type CodecSite = Site<CodecCollectionOptions<unknown>>
 
@@ -69,8 +70,11 @@ function forwarded(
     options.merge === 'last-write-wins' &&
     home.siblings.some(each => timeOf(each) > Math.max(timeOf(edit), lastMoveTime))
   if (isAtHome || hasLost) return [removal]
-  if (!home.mayWrite || !mayForward(dependencies, edit, site, home)) return undefined
-  const { collections, editor } = dependencies
+  const { collections, editor, engineLink } = dependencies
+  // The tombstone of a repair looks like that of the move here. So nothing shows that another
+  // writer's edit was stored before the move, and only its own device forwards it.
+  const moves = codecMovesFrom(site, home)
+  if (!home.mayWrite || !new RepairRights(engineLink).isOwnEdit(site, edit, moves)) return undefined
   // The move may have changed the expiry, and siblings expire together.
   const expiresAtMs = keptExpiryMs(home.siblings)
   const formats = collections.formats(list, options, () => codecFormat(options))

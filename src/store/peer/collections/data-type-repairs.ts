@@ -5,12 +5,13 @@
  *
  * `reunion.ts` reads the *sites*, the keys at which the entry may be, and writes what this file
  * plans. Here, a *replica* is the entry's state at one site, and not a peer's copy. The entry's
- * *home* is its replica with the latest move, and any other is a *stray*. There are four repairs:
+ * *home* is its replica with the latest move, and any other is a *stray*. There are five repairs:
  *
  * - A stray is merged into its home.
  * - A stray that its home contains is deleted.
  * - If a stray has an edit of a field that the home's type lacks, the entry moves back to that
  *   stray.
+ * - Under access rules, a stray of a second move becomes the home, if only it has been edited.
  * - An entry that has moved onto another entry's id moves back to its source.
  *
  * A repair supersedes only the siblings that it has read. It deletes a stray only once the owners
@@ -25,11 +26,12 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import {
   arrivalOf,
   byArrival,
+  lineageOf,
   missedMoveMsOf,
   withArrival,
   withMissedMove
 } from '../../crdt/arrivals.ts'
-import { areOneEntry } from '../../crdt/common-history.ts'
+import { ancestorsOf, areOneEntry, mayHaveForgotten } from '../../crdt/common-history.ts'
 import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
 import { leftOutVersions, withFieldsOf } from '../../crdt/left-out-fields.ts'
 import { haveSameContent } from '../../crdt/moved-store.ts'
@@ -38,8 +40,9 @@ import { mergeWithOriginals } from '../../crdt/originals.ts'
 import type { BatchDependencies } from './batch.ts'
 import { entryKey } from './collection-reads.ts'
 import { dataTypeFormat, plain } from './formats.ts'
-import { storeFor } from './moved-value.ts'
-import { mayForward, unlessRefused, type Repair, type RepairWrite, type Site } from './repair.ts'
+import { storeFor, unfollowedMoveId } from './moved-value.ts'
+import { hasMissed, movesFrom, RepairRights, type KnownMove } from './repair-rights.ts'
+import { unlessRefused, type Repair, type RepairWrite, type Site } from './repair.ts'
 
 type Siblings = readonly SiblingInfo[]
 export type TypedSite = Site<DataTypeCollectionOptions<unknown>>
@@ -61,11 +64,13 @@ export function sourcesOf(site: TypedSite): readonly EntryPath[] {
 
 export class DataTypeRepairs {
   readonly #dependencies: BatchDependencies
+  readonly #rights: RepairRights
   readonly #sites: readonly TypedSite[]
   readonly #replicas: readonly Replica[]
 
   constructor(dependencies: BatchDependencies, sites: readonly TypedSite[]) {
     this.#dependencies = dependencies
+    this.#rights = new RepairRights(dependencies.engineLink)
     this.#sites = sites
     this.#replicas = sites.flatMap(replicasAt)
   }
@@ -87,9 +92,10 @@ export class DataTypeRepairs {
   #joinHome(stray: Replica): RepairWrite | undefined {
     const { site, siblings } = stray
     const home = this.#replicas
-      .filter(({ store }) => areOneEntry([stray.store, store]))
+      .filter(each => isCopyOf(each, stray))
       .reduce((best, each) => (byArrival(each.store, best.store) > 0 ? each : best), stray)
     if (home.site === site || !mayHaveMissedMove(stray)) return undefined
+    if (this.#mayPrevail(stray, home)) return this.#renewArrival(stray, home)
     if (!hasRoomFor(home, stray)) return this.#moveBack(home, stray)
     const mergedWith = (part: Siblings): DotStore => mergedInto(home, site, part)
     // A sibling of the stray is `contained` if merging it would not change the home. The other
@@ -97,7 +103,7 @@ export class DataTypeRepairs {
     // left to forward are the contained ones deleted.
     const contained = siblings.filter(each => haveSameContent(mergedWith([each]), home.store))
     const edits = siblings.filter(
-      each => !contained.includes(each) && mayForward(this.#dependencies, each, site, home.site)
+      each => !contained.includes(each) && this.#mayForward(each, site, home)
     )
     if (edits.length > 0 && home.site.mayWrite) {
       // The home may itself have missed a further move. Readers notice that by the move's tombstone
@@ -105,9 +111,62 @@ export class DataTypeRepairs {
       const write = this.#put(home.site, home.siblings, mergedWith(edits), edits)
       return { ...write, keepsMoveTombstone: true }
     }
-    if (contained.length === 0 || !site.mayWrite) return undefined
+    if (contained.length === 0 || !this.#mayDelete(stray, home)) return undefined
     site.format.check?.(contained)
     return { site, replaces: contained, movesTo: home.site.path }
+  }
+
+  /** Another writer's edit stays within its collection, because others may have other readers. */
+  #mayForward(edit: SiblingInfo, site: TypedSite, home: Replica): boolean {
+    const rights = this.#rights
+    if (rights.areUnlimited) return true
+    const moves = movesTo(home, site)
+    if (moves.length === 0) return false
+    const isSameCollection = collectionOf(site) === collectionOf(home.site)
+    return (
+      rights.isOwnEdit(site, edit, moves) ||
+      (isSameCollection && rights.precedes(site, edit, moves))
+    )
+  }
+
+  /**
+   * Anybody may finish a move that has deleted the entry at the stray's key. But say that Ada has
+   * moved a bill to "approved", and Ben has moved it elsewhere later. His move counts only if he may
+   * delete there, so his own device must do that.
+   */
+  #mayDelete(stray: Replica, home: Replica): boolean {
+    const { moves } = lineageOf(home.store)
+    const isLeftover = !isRivalOf(stray, home) && movesTo(home, stray.site).length > 0
+    return stray.site.mayWrite && (isLeftover || this.#rights.isOwn(moves[0] ?? ''))
+  }
+
+  /**
+   * Ada and Ben have moved one entry to different lists, and only Ada's copy has been edited. Under
+   * access rules those edits cannot follow Ben's later move, since he may not be meant to read them.
+   * So her move counts instead, if she may delete his copy. Throws if a check forbids that.
+   */
+  #mayPrevail(stray: Replica, home: Replica): boolean {
+    const { site, siblings, store } = stray
+    const isOwnMove = this.#rights.isOwn(lineageOf(store).moves[0] ?? '')
+    if (this.#rights.areUnlimited || !isOwnMove || !isRivalOf(stray, home)) return false
+    const hasMovedOn = missedMoveMsOf(store) !== undefined || site.siblings.length > siblings.length
+    if (hasMovedOn || !site.mayWrite || !home.site.mayWrite) return false
+    if (!contains(stray, home) || contains(home, stray)) return false
+    home.site.format.check?.(home.siblings)
+    return true
+  }
+
+  /** Dates the replica's move anew, after that of `rival`, which makes it the home. */
+  #renewArrival({ site, siblings, store }: Replica, rival: Replica): RepairWrite {
+    const from = arrivalOf(store)?.from
+    const renewed = withArrival(store, {
+      from: from ?? site.path,
+      to: site.path,
+      namesSource: from !== undefined,
+      wallMs: (arrivalOf(rival.store)?.timeMs ?? 0) + 1,
+      lineage: { moves: [], runs: [] }
+    })
+    return this.#put(site, siblings, renewed, [])
   }
 
   /**
@@ -115,7 +174,11 @@ export class DataTypeRepairs {
    * over her move, as it would over a delete. So the entry moves back, with her edits.
    */
   #moveBack(home: Replica, stray: Replica): RepairWrite | undefined {
-    if (!hasRoomFor(stray, home) || !this.#mayMove(home, stray.site)) return undefined
+    const moves = movesTo(home, stray.site)
+    const mayUndoMove = (edit: SiblingInfo): boolean =>
+      this.#rights.precedes(stray.site, edit, moves)
+    if (!hasRoomFor(stray, home) || !stray.siblings.every(mayUndoMove)) return undefined
+    if (!this.#mayMove(home, stray.site)) return undefined
     const merged = withMissedMove(mergedInto(stray, home.site, home.siblings), undefined)
     return this.#arrive(home, stray.site, stray.siblings, merged)
   }
@@ -142,14 +205,16 @@ export class DataTypeRepairs {
   /** Throws if the collection's check does not let this user delete the replica. */
   #mayMove({ site, siblings }: Replica, to: TypedSite): boolean {
     site.format.check?.(siblings)
-    const mayForwardAll = siblings.every(each => mayForward(this.#dependencies, each, site, to))
+    const mayForwardAll = siblings.every(each => this.#rights.isOwnEdit(site, each, []))
     return site.mayWrite && to.mayWrite && mayForwardAll
   }
 
   /** Writes `store` as a new move. That makes `moved` a stray, which a later repair deletes. */
   #arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): RepairWrite {
-    const wallMs = this.#dependencies.editor.nowMs
-    const move = { from: moved.site.path, to: to.path, namesSource: true, wallMs }
+    const { editor, engineLink } = this.#dependencies
+    const wallMs = editor.nowMs
+    const lineage = { moves: [unfollowedMoveId(engineLink.replicaId, wallMs)], runs: [] }
+    const move = { from: moved.site.path, to: to.path, namesSource: true, wallMs, lineage }
     return this.#put(to, replaces, withArrival(store, move), moved.siblings)
   }
 
@@ -180,6 +245,41 @@ function replicasAt(site: TypedSite): readonly Replica[] {
     return replicas
   }
   return unlessRefused(grouped) ?? []
+}
+
+/** True if `stray` was put at its key by a move that is not on the way to `home`. */
+function isRivalOf(stray: Replica, home: Replica): boolean {
+  const [lastMove] = lineageOf(stray.store).moves
+  return lastMove !== undefined && !lineageOf(home.store).moves.includes(lastMove)
+}
+
+/** True if `whole` has each edit of `part`. */
+function contains(whole: Replica, part: Replica): boolean {
+  const merged = mergedInto(whole, part.site, part.siblings)
+  return hasRoomFor(whole, part) && haveSameContent(merged, whole.store)
+}
+
+/** The moves by which the entry has left `site`, on its way to `home`. */
+function movesTo(home: Replica, site: TypedSite): readonly KnownMove[] {
+  return movesFrom(site, lineageOf(home.store).moves)
+}
+
+/**
+ * True if `copy` is the same entry as `moved`. Their states usually show a common write, but stamps
+ * forget. If Ada has renamed the entry in five visits after her move, its lineage still names a run
+ * that Ben's copy has. If she did so before her move, its tombstone names a write that he had read.
+ */
+function isCopyOf(moved: Replica, copy: Replica): boolean {
+  if (areOneEntry([copy.store, moved.store])) return true
+  const { runs } = lineageOf(moved.store)
+  if (ancestorsOf(copy.store).some(run => runs.includes(run))) return true
+  // The common write may also be the delete of an earlier entry of that id. So it counts only where
+  // the stamps cannot tell.
+  const moves = movesTo(moved, copy.site)
+  return (
+    [moved.store, copy.store].some(mayHaveForgotten) &&
+    copy.siblings.every(each => hasMissed(copy.site, each, moves))
+  )
 }
 
 /**

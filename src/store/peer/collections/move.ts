@@ -4,6 +4,7 @@
  * was. These are functions and not methods, so that a page which moves nothing does not load them.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { storedRequest } from '../../../dynamo/core/request-names.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { Batch, BatchCollection, BatchOptions } from '../../api/batch.ts'
 import type { MoveOptions, MoveResult } from '../../api/move.ts'
@@ -23,8 +24,8 @@ const unchanged = (value: unknown): unknown => value
 /**
  * Moves an entry to another id, list or collection, also offline. The entry keeps its expiry and
  * the fields that this program does not know. If two users make the same move, it counts once. A
- * concurrent edit follows the entry, or a server refuses it. If the destination refuses the entry,
- * it stays where it was.
+ * concurrent edit follows the entry where it can, and is never dropped. If the destination refuses
+ * the entry, it stays where it was.
  *
  * Fails with `ERR_CONFLICT` if another entry is at the destination, with `ERR_NOT_KNOWN_YET` offline
  * if the entry was never read, and otherwise like `peer.batch`.
@@ -85,6 +86,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   const { dependencies } = collected
   const { editor, edits, notices } = dependencies
   const { from, to, change, expiresAtMs } = checkMove(dependencies, collection, id, options)
+  const hasChange = change !== unchanged
   let departure: Departure | undefined
   let hasDestination = false
 
@@ -93,7 +95,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   const takeFromSource: Step['valueAfter'] = (siblings, round) => {
     // Adding the destination below may throw, and the application may catch that and go on with its
     // batch. The source must then stay.
-    if (!hasDestination) return 'unchanged'
+    if (!hasDestination || round === undefined) return 'unchanged'
     const value = changedValue(
       source,
       old => (old === undefined ? undefined : change(old)),
@@ -102,8 +104,15 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
     )
     if (value === undefined) return 'unchanged'
     source.check?.(siblings)
-    const leavesAddress = round?.leavesAddress === true
-    departure = { from, siblings, value, store: source.store?.(siblings), leavesAddress }
+    departure = {
+      from,
+      siblings,
+      value,
+      store: source.store?.(siblings),
+      leavesAddress: round.leavesAddress === true,
+      hasChange,
+      requestId: storedRequest(round.plan.requestId, undefined)
+    }
     // The source's new value is none, which deletes it.
     return undefined
   }
@@ -114,7 +123,11 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
       arrival.expiresAtMs = expiresAtMs ?? keptExpiryMs([...departure.siblings, ...siblings])
       arrival.format = arrivalFormat(dependencies.collections, departure, to, arrival.expiresAtMs)
       const writer = editor.writer(entryKey(to.list, to.id), false)
-      return arrival.format.write(siblings, departure.value, writer)
+      const bytes = arrival.format.write(siblings, departure.value, writer)
+      // Nothing that is stored leads from one team to the other. A read makes this tab remember the
+      // new place, in case that the server had an edit before this move (`strays.ts`).
+      if (!departure.leavesAddress) to.formats(to.id).read([editor.sibling(bytes, [])])
+      return bytes
     }
   }
 
@@ -125,7 +138,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   // that stays unknown counts as free, so that the move also works offline.
   const shown = edits.shown(from.key)
   const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
-  const route = routeOf(from, to, change !== unchanged)
+  const route = routeOf(from, to, hasChange)
   collected.add(
     { key: from.key, waitPolicy: isFresh ? 'never' : 'always', route },
     { isMove: true, format: source, valueAfter: takeFromSource }

@@ -7,11 +7,13 @@
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { CodecCollectionOptions, DataTypeCollectionOptions } from '../../api/collections.ts'
 import type { DataType } from '../../api/data-types.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
-import { withArrival } from '../../crdt/arrivals.ts'
+import { originOf, withArrival } from '../../crdt/arrivals.ts'
+import { areOneEntry, presentRunsOf } from '../../crdt/common-history.ts'
 import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
 import { hasAllFields, leftOutVersions } from '../../crdt/left-out-fields.ts'
 import { areReplicas, converted, movedStore } from '../../crdt/moved-store.ts'
@@ -42,6 +44,10 @@ export interface Departure {
   readonly store: DotStore | undefined
   /** False if the readers of one place must not learn of the other. */
   readonly leavesAddress: boolean
+  /** True if the caller has given a change. */
+  readonly hasChange: boolean
+  /** The request id of the move's tombstone. */
+  readonly requestId: RequestId
 }
 
 /** A list of a data type. */
@@ -98,7 +104,7 @@ function ofCodec({ options }: Place): Format<unknown> {
 /** The entry takes its CRDT state along, and merges with an occupant that is the same entry. */
 function ofDataType(
   source: DotStore,
-  { from, siblings, leavesAddress }: Departure,
+  { from, siblings, leavesAddress, hasChange, requestId }: Departure,
   to: Place
 ): Format<unknown> {
   const options = to.options as TypeOptions
@@ -109,9 +115,16 @@ function ofDataType(
   // collection, an entry names its source only if it has kept its id.
   const namesSource =
     leavesAddress && (collectionOf(from) === collectionOf(to) || from.id === to.id)
+  // Ada may clear a note as she hands a job to another team, and Ben's concurrent edit of that note
+  // must not arrive there. So such a move does not name its tombstone, and no edit follows it.
+  const isBarrier = !leavesAddress && (hasChange || collectionOf(from) !== collectionOf(to))
   const write: Format<unknown>['write'] = (occupants, given, writer) => {
     const occupant = format.store?.(occupants)
-    if (occupant !== undefined && !areReplicas(source, occupant, route)) throw occupied()
+    // Two moves have left two copies of one entry, and Ada joins them by a third.
+    const isOtherCopy = (other: DotStore): boolean =>
+      originOf(source, paths.from) === originOf(other, paths.to) && areOneEntry([source, other])
+    if (occupant !== undefined && !areReplicas(source, occupant, route) && !isOtherCopy(occupant))
+      throw occupied()
     const { of, schema, version = 1 } = from.options as TypeOptions
     // An entry that breaks its schema already may move within that schema.
     const before = (): unknown =>
@@ -126,7 +139,17 @@ function ofDataType(
     const moved = movedStore(plain(options.of), base, { value, route, writer })
     const joined = occupant === undefined ? moved : mergeWithOriginals([occupant, moved])
     const leftOut = leftOutVersions(source, base)
-    const store = withArrival(joined, { ...paths, namesSource, wallMs: writer.wallMs, leftOut })
+    const { wallMs } = writer
+    const id = isBarrier ? unfollowedMoveId(writerOf(requestId), wallMs) : requestId
+    const lineage = { moves: [id], runs: presentRunsOf(source) }
+    const store = withArrival(joined, {
+      ...paths,
+      namesSource,
+      wallMs,
+      leftOut,
+      lineage,
+      isBarrier
+    })
     if (occupant !== undefined) return encodeStore(store)
     // `encodeRetired` also folds the device's old actors into one (`../../crdt/retirement.ts`). An
     // edit of such an actor that arrived afterwards would be dropped. So, as for any edit, they are
@@ -157,6 +180,10 @@ export function storeFor(store: DotStore, from: TypedList, to: TypedList): DotSt
     )
   return converted(store, plain(fromType), plain(toType), isNewer ? store.version : toVersion)
 }
+
+/** The id of a move that names its mover, but no tombstone. */
+export const unfollowedMoveId = (replicaId: string, wallMs: number): string =>
+  `${replicaId}@${Math.floor(wallMs)}`
 
 function occupied(): StoreError {
   return new StoreError(

@@ -10,8 +10,10 @@ import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { addressListOf, placesIn, type EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { Peer } from '../../api/peer.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
+import { checkRequestOptions } from '../../engine/input/options.ts'
 import { keyBytes } from '../../support/key-input.ts'
 import type { BatchKey } from '../../sync/requests/batch.ts'
+import { hasValue } from '../mirror/edits.ts'
 import { openBatches, type BatchDependencies, type Step } from './batch.ts'
 import { codecRepairOf, type CodecSite } from './codec-repairs.ts'
 import { entryKey } from './collection-reads.ts'
@@ -92,10 +94,14 @@ export class Reunion {
   ): Promise<readonly EntryPath[]> {
     const { collections, engineLink } = this.#dependencies
     const [list, id] = path
-    const mayWrite = await engineLink.call('mayWrite', {}, keyBytes(entryKey(list, id)))
+    const key = keyBytes(entryKey(list, id))
+    const mayWrite = await engineLink.call('mayWrite', {}, key)
+    // A sibling that has gone since the first read is missing here, and so is not forwarded.
+    const request = checkRequestOptions(engineLink.options, 'get', undefined)
+    const stored = hasValue(siblings) ? await engineLink.call('siblings', {}, key, request) : []
     const inner = 'of' in options ? dataTypeFormat(options) : codecFormat(options)
     const format = collections.formats(list, options, () => inner)(id)
-    const site = { path, list, siblings, format, mayWrite }
+    const site = { path, list, siblings, stored, format, mayWrite }
     if (!('of' in options)) {
       sites.ofCodecs.push({ ...site, options })
       return []

@@ -9,7 +9,7 @@ import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { editedEntriesMax } from '../../../dynamo/core/limits.ts'
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
-import { arrivalOf, missedMoveMsOf } from '../../crdt/arrivals.ts'
+import { arrivalOf, missedMoveMsOf, originOf } from '../../crdt/arrivals.ts'
 import { ancestorsOf, areOneEntry } from '../../crdt/common-history.ts'
 import type { DotStore } from '../../crdt/dot-store.ts'
 import type { EngineLink } from '../service/engine-link.ts'
@@ -67,10 +67,11 @@ export class Strays {
 
   /** Call it with each read of a data type that has several siblings, or that has ever moved. */
   notice(path: EntryPath, { siblings, stores, merged }: Sighting): void {
-    const otherPlace = this.#otherPlaceOf(path, merged)
-    if (otherPlace !== undefined) this.#suspect([path, JSON.parse(otherPlace) as EntryPath], '')
-    else if (siblings.some(({ isMove }) => isMove) || !areOneEntry(stores))
-      this.#suspect([path], dotsOf(siblings))
+    const hasSign = siblings.some(({ isMove }) => isMove) || !areOneEntry(stores)
+    const cause = hasSign ? dotsOf(siblings) : ''
+    const otherPlace = this.#otherPlaceOf(path, merged, hasSign)
+    if (otherPlace !== undefined) this.#suspect([path, JSON.parse(otherPlace) as EntryPath], cause)
+    else if (hasSign) this.#suspect([path], cause)
     else if (missedMoveMsOf(merged) !== undefined) this.#suspect([path], '')
   }
 
@@ -90,15 +91,17 @@ export class Strays {
   /**
    * Returns another place at which this tab has seen the entry, as JSON. Say that Ada and Ben move
    * one entry to different lists. Each copy looks like the result of an ordinary move, and the
-   * source has only tombstones. The duplicate shows only when one tab reads both copies.
+   * source has only tombstones. The duplicate shows only when one tab reads both copies. The same
+   * holds for an edit beside a move to another team, which leaves no address.
    */
-  #otherPlaceOf(path: EntryPath, store: DotStore): string | undefined {
+  #otherPlaceOf(path: EntryPath, store: DotStore, hasSign: boolean): string | undefined {
     const arrival = arrivalOf(store)
-    if (arrival === undefined) return undefined
-    const [here, source] = [JSON.stringify(path), JSON.stringify(arrival.from)]
+    if (arrival === undefined && !hasSign) return undefined
+    const origin = originOf(store, path)
+    const [here, source] = [JSON.stringify(path), JSON.stringify(arrival?.from)]
     let otherPlace: string | undefined
     for (const ancestor of ancestorsOf(store)) {
-      const name = arrival.origin + ancestor
+      const name = origin + ancestor
       const last = this.#places.get(name)
       if (last === here) continue
       this.#places.set(name, here)

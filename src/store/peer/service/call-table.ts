@@ -57,6 +57,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   resizeWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
   markWatch: { answer: 'nothing', isFrequent: true, isCounted: false, isEndless: true },
   localRecords: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
+  siblings: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   mayWrite: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
   changes: { answer: 'stream', isFrequent: true, isCounted: false, isEndless: true },
   keepOffline: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },

@@ -184,6 +184,9 @@ export function serviceOf(peer: Lifecycle) {
           return (await peer.view.find(key))?.record ?? emptyRecord
         })
       ),
+    /** The siblings of a key at its owners, each with the writes that it has superseded. */
+    siblings: async (caller: Caller, key: Uint8Array, request: Request) =>
+      (await peer.reads.read(key, localRequest(request, caller))).record.siblings,
     mayWrite: async (_caller: Caller, key: Uint8Array) =>
       running().tickets?.grants('write', key) !== false,
     changes: ({ signal }: Caller, asked: CheckedChanges) => {

@@ -89,7 +89,21 @@ describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
     await cluster.run(1000)
     await cluster.ask(ben, move('u:new', 'u:paid'))
     cluster.heal()
+    // Under access rules, only the later mover's device deletes the other copy.
+    if (topology === 'clients') await afterLook(cluster, ben, 'u:March', 'u:paid')
     expect(await afterLook(cluster, ada, 'u:March', 'u:paid')).toEqual([undefined, dinner])
+  })
+
+  test('two moves to different lists leave one entry, with the edit of the earlier', async () => {
+    const { cluster, ada, ben } = await withBenOffline()
+    await cluster.ask(ada, move('u:new', 'u:March'))
+    await cluster.ask(ada, tip('u:March'))
+    await cluster.run(1000)
+    await cluster.ask(ben, move('u:new', 'u:paid'))
+    cluster.heal()
+    expect(await afterLook(cluster, ada, 'u:March', 'u:paid')).toEqual(
+      topology === 'clients' ? [tipped, undefined] : [undefined, tipped]
+    )
   })
 
   test('an entry that has moved onto a taken id goes back', async () => {
@@ -204,6 +218,185 @@ describe('under access rules', () => {
       dinner
     ])
   })
+})
+
+describe('a repair lends no rights to Ben, who may write only "new"', () => {
+  const lists = ['u:firm:new', 'u:firm:approved'] as const
+  const [source] = lists
+  const taxi = { title: 'Taxi', euros: 12 }
+  const rename = (peer: Peer) =>
+    bills(peer, source).update('7', old => old && { ...old, title: 'Lunch' })
+  const renumber = (peer: Peer) => moveEntry(bills(peer, source), '7', { newId: '8' })
+
+  /** Ada has approved the dinner, while Ben and Cem were offline. Only Ben has edited it. */
+  async function withApproval(cemsList: string) {
+    const { cluster, ada, ben } = await withLateTip([source])
+    const cem = await cluster.client(own(cemsList))
+    await goOffline(cluster, cem, source)
+    await cluster.ask(ada, move(...lists))
+    const comeBack = async (who: PeerId) => {
+      cluster.network.reconnect(who)
+      await cluster.run(60_000)
+    }
+    const approved = async () => {
+      await afterLook(cluster, cem, source)
+      await cluster.ask(ada, peer => bills(peer, source).get('8'))
+      return (await afterLook(cluster, ada, ...lists))[1]
+    }
+    return { cluster, ada, ben, cem, comeBack, approved }
+  }
+
+  test("if Cem's late edit has revived the entry first", async () => {
+    const { cluster, ben, cem, comeBack, approved } = await withApproval('u:firm')
+    await cluster.ask(cem, rename)
+    await comeBack(cem)
+    await comeBack(ben)
+    expect(await approved()).toEqual({ ...dinner, title: 'Lunch' })
+    expect(await refusedOf(cluster, ben)).toEqual(handedBack)
+  })
+
+  test('if Cem edits on top of an edit of Ben', async () => {
+    const { cluster, ben, cem, comeBack, approved } = await withApproval('u:firm')
+    await cluster.ask(cem, rename)
+    await comeBack(cem)
+    // Ben gives up his offline edit, and tips on the revived entry, which the server allows.
+    await comeBack(ben)
+    await cluster.ask(ben, async peer => {
+      const refused = peer.refused()
+      refused.subscribe(() => undefined)
+      await bills(peer, source).get('7')
+      for (const write of refused.snapshot()) await write.discard()
+      await tip(source)(peer)
+    })
+    await cluster.ask(cem, async peer => {
+      await bills(peer, source).get('7')
+      await bills(peer, source).update('7', old => old && { ...old, title: 'Supper' })
+    })
+    expect(await approved()).toMatchObject({ euros: 80 })
+  })
+
+  test('if his second device uses the id again, and moves that entry', async () => {
+    const { cluster, ben, cem: laptop, comeBack, approved } = await withApproval(source)
+    await comeBack(laptop)
+    await cluster.ask(laptop, async peer => {
+      await bills(peer, source).get('7')
+      await bills(peer, source).put('7', taxi)
+    })
+    await goOffline(cluster, laptop, source)
+    await cluster.ask(laptop, renumber)
+    await comeBack(ben)
+    await comeBack(laptop)
+    expect(await approved()).toEqual(dinner)
+  })
+
+  test.each([dinner, tipped])('if his own move is the later one, with %j approved', async value => {
+    const { cluster, ada, cem: laptop, comeBack, approved } = await withApproval(source)
+    await cluster.ask(ada, peer => bills(peer, lists[1]).update('7', () => value))
+    await cluster.run(1000)
+    await cluster.ask(laptop, renumber)
+    await comeBack(laptop)
+    expect(await approved()).toEqual(value)
+    // An edit in "approved" is not for his eyes. Ada's move then counts, and his copy goes.
+    const renumbered = await cluster.ask(laptop, peer => bills(peer, source).get('8'))
+    expect(renumbered.value).toEqual(value === dinner ? dinner : undefined)
+  })
+})
+
+describe('a move to another team', () => {
+  const lists = ['u:firm:new', 'u:other'] as const
+
+  /** The server has Ben's tip before Ada's move. */
+  async function withEarlyTip(byAda: (peer: Peer) => Promise<unknown>) {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await goOffline(cluster, ada, lists[0])
+    await cluster.ask(ada, byAda)
+    cluster.network.reconnect(ben)
+    await cluster.run(60_000)
+    cluster.heal()
+    await cluster.run(60_000)
+    return { cluster, ada }
+  }
+
+  test('takes along an edit that the server had first, and names no team', async () => {
+    const { cluster, ada } = await withEarlyTip(move(...lists))
+    expect(await afterLook(cluster, ada, lists[0])).toEqual([undefined])
+    const [address, moved] = await cluster.ask(server, peer =>
+      Promise.all([peer.get([addressListOf(lists[0]), '7']), peer.get([lists[1], '7'])])
+    )
+    expect(address.siblings).toEqual([])
+    expect(moved.texts).toEqual([expect.not.stringContaining('firm')])
+    expect(await afterLook(cluster, ada, lists[1])).toEqual([tipped])
+  })
+
+  test('does so after a restart, once the mover has read both lists', async () => {
+    const { cluster, ada } = await withEarlyTip(move(...lists))
+    await cluster.restart(ada)
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+  })
+
+  test('takes no edit past its change, which may have removed a secret', async () => {
+    const { cluster, ada } = await withEarlyTip(peer =>
+      moveEntry(bills(peer, lists[0]), '7', {
+        to: bills(peer, lists[1]),
+        change: old => ({ ...old, euros: 0 })
+      })
+    )
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([tipped, { ...dinner, euros: 0 }])
+  })
+
+  test('takes along an edit that a server has taken while it was cut off', async () => {
+    const cluster = await guardedCluster(3)
+    const lagging = cluster.peers[2] as PeerId
+    const ada = await cluster.client({ grants: lists.flatMap(list => own(list).grants ?? []) })
+    const ben = await cluster.client(own('u:firm'))
+    await cluster.ask(ada, peer => bills(peer, lists[0]).put('7', dinner))
+    await goOffline(cluster, ben, lists[0])
+    await cluster.ask(ben, tip(lists[0]))
+    const apart = [lagging, ben]
+    cluster.partition(
+      apart,
+      cluster.peers.filter(each => !apart.includes(each))
+    )
+    await cluster.run(20_000)
+    await cluster.ask(ada, move(...lists))
+    cluster.network.reconnect(ben)
+    await cluster.run(60_000)
+    expect(await cluster.ask(ben, peer => peer.outbox())).toEqual([])
+    cluster.heal()
+    await cluster.run(60_000)
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+  })
+})
+
+test.each([
+  [0, 5],
+  [5, 0]
+])('an edit follows after %i visits before the move, and %i after it', async (before, after) => {
+  const { cluster, devices } = await worldOf('clients')
+  const [ada, ben] = devices
+  const of = record({ title: text() })
+  const cards = (peer: Peer, list: string) => peer.collection('u', { of }).in(list)
+  const visit = async (list: string, visits: number) => {
+    for (let at = 0; at < visits; at++) {
+      await cluster.restart(ada)
+      await cluster.run(3000)
+      await cluster.ask(ada, peer => cards(peer, list).update('7', () => ({ title: `${at}` })))
+    }
+  }
+  await cluster.ask(ada, peer => cards(peer, 'new').put('7', { title: 'Dinner' }))
+  await cluster.ask(ben, peer => cards(peer, 'new').get('7'))
+  await goOffline(cluster, ben)
+  await cluster.ask(ben, peer => cards(peer, 'new').update('7', () => ({ title: 'Lunch' })))
+  await visit('new', before)
+  await cluster.ask(ada, peer => moveEntry(cards(peer, 'new'), '7', { to: cards(peer, 'paid') }))
+  await visit('paid', after)
+  cluster.heal()
+  await cluster.run(60_000)
+  await cluster.ask(ben, peer => cards(peer, 'new').keys())
+  await cluster.run(10_000)
+  expect(await cluster.ask(ben, peer => cards(peer, 'new').keys())).toEqual([])
+  const { value, conflicts } = await cluster.ask(ben, peer => cards(peer, 'paid').get('7'))
+  expect([value, conflicts?.title]).toMatchObject([{ title: '4' }, [{ value: 'Lunch' }]])
 })
 
 test('an edit follows into another collection, once its page has opened that', async () => {

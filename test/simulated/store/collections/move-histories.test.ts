@@ -1,7 +1,7 @@
 /** A moved entry exists once, with each note and each count that was written beside its moves. */
 import { describe, expect, test } from 'vitest'
 import { isLong } from '../../../setup/sample.ts'
-import { playMoves, type Act, type Story } from './move-histories.ts'
+import { playLimitedWriter, playMoves, type Act, type Story } from './move-histories.ts'
 
 const edits: readonly Act[] = ['note', 'count', 'count', 'move', 'move', 'move', 'link', 'link']
 const stories: Record<string, Story> = {
@@ -24,3 +24,5 @@ describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
     })
   })
 })
+
+test.each(seeds)('a writer of one list changes no other by a repair, seed %i', playLimitedWriter)

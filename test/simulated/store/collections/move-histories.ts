@@ -70,6 +70,32 @@ export interface Story {
   readonly hasCodec?: true
 }
 
+/**
+ * Finds the entries that may stay twice under access rules, because no device may join the copies:
+ * a copy that a move has left behind has been moved too, or has the edits of two devices.
+ */
+class Contests {
+  readonly tags = new Set<string>()
+  /** Where the last move has taken each entry. */
+  readonly #homes = new Map<string, string>()
+  readonly #editors = new Map<string, Set<Peer>>()
+
+  noteMove(tag: string, from: string, to: string): void {
+    if (this.#isLeftBehind(tag, from)) this.tags.add(tag)
+    this.#homes.set(tag, to)
+  }
+
+  noteEdit(tag: string, place: string, editor: Peer): void {
+    const editors = new Set(this.#editors.get(tag + place)).add(editor)
+    this.#editors.set(tag + place, editors)
+    if (editors.size > 1 && this.#isLeftBehind(tag, place)) this.tags.add(tag)
+  }
+
+  #isLeftBehind(tag: string, place: string): boolean {
+    return (this.#homes.get(tag) ?? place) !== place
+  }
+}
+
 /** Each history begins with a move while somebody may be offline. */
 const opening: readonly Act[] = ['link', 'link', 'move']
 
@@ -126,6 +152,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const deleted = new Set<string>()
   const hours = new Map<string, number>(tags.map(tag => [tag, 1]))
   let moves = 0
+  const contests = new Contests()
   for (const [at, tag] of tags.entries())
     await cluster.ask(devices[0], peer =>
       story.hasCodec
@@ -149,6 +176,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const change = story.hasArchive && ((old: Card) => fitted(old, to))
     if (!(await moveEntry(from, id, { to: listAt(peer, to), newId, change })).isMoved) return
     moves++
+    contests.noteMove(tag, list + id, to + newId)
     // The move of a codec's value takes the merge of its siblings along, as an update would.
     if (story.hasCodec) for (const each of notes) if (each !== value.note) owed.delete(each)
   }
@@ -160,6 +188,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const { list, id, value, notes } = picked
     const [from, { tag }] = [listAt(peer, list), value]
     log.push(`  ${list}/${id} ${notes.join()}`)
+    if (act !== 'move') contests.noteEdit(tag, list + id, peer)
     if (act === 'move') {
       await move(peer, shown, picked)
     } else if (act === 'count') {
@@ -205,6 +234,32 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   }
   cluster.heal()
   await settle(6)
+  /** A user joins the copies of a contested entry, by moving one onto another. A codec's is deleted. */
+  const join = async (peer: Peer, tag: string): Promise<void> => {
+    const copies = (await look(peer)).filter(({ value }) => value.tag === tag)
+    // The archive is the last list, so no copy loses its hours.
+    const [kept, ...others] = copies
+    for (const { list, id, notes } of others) {
+      if (kept === undefined) return
+      log.push(`join ${list}/${id} with ${kept.list}/${kept.id}`)
+      const [from, to] = [listAt(peer, list), listAt(peer, kept.list)]
+      if (story.hasCodec) {
+        await peer.batch(batch => batch.delete(from, id))
+        for (const each of notes) owed.delete(each)
+      } else {
+        const change = story.hasArchive && ((old: Card) => fitted(old, kept.list))
+        await moveEntry(from, id, { to, newId: kept.id, change })
+      }
+    }
+  }
+  const joinContested = async (): Promise<void> => {
+    if (topology !== 'clients' || contests.tags.size === 0) return
+    // Two entries of one id may have merged, and then show only one of their tags.
+    for (const tag of story.sharesId ? tags : contests.tags)
+      await cluster.ask(devices[0], peer => join(peer, tag))
+    await settle(1)
+  }
+  await joinContested()
 
   const [first = [], ...others] = await Promise.all(devices.map(each => cluster.ask(each, look)))
   const told = `seed ${seed}\n${log.join('\n')}\n${JSON.stringify(first)}`
@@ -230,4 +285,54 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       else expect(counts, told).toEqual([hours.get(tag)])
     }
   return moves
+}
+
+/**
+ * Ben and his laptop may write only the list "a", and count in thousands. Cem may write all lists,
+ * and counts in ones. Ada is always online, and moves an entry out of "a". Whatever the others do
+ * then, her entry stays, and gets no count of Ben's that she had not seen.
+ */
+export async function playLimitedWriter(seed: number): Promise<void> {
+  const random = prng(seed)
+  const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item
+  const cluster = await guardedCluster(1, { seed })
+  const [ada, cem] = [await cluster.client(own('u')), await cluster.client(own('u'))]
+  const [ben, laptop] = [await cluster.client(own('u:a')), await cluster.client(own('u:a'))]
+  const others = [cem, ben, laptop]
+  const listAt = (peer: Peer, name: string) => peer.collection('u', { of: card }).in(name)
+  const fresh = { tag: 'x', note: '', hours: 1 }
+  await cluster.ask(ada, peer => listAt(peer, 'a').put('7', fresh))
+  for (const each of others) await cluster.ask(each, peer => listAt(peer, 'a').entries())
+  for (const each of others) cluster.network.isolate(each)
+  await cluster.run(30_000)
+  await cluster.ask(ada, peer => moveEntry(listAt(peer, 'a'), '7', { to: listAt(peer, 'b') }))
+
+  const log: string[] = []
+  for (let step = 0; step < 24; step++) {
+    const device = pick(others)
+    const writes = device === cem ? ['count'] : ['count', 'count', 'move', 'reuse']
+    const act = pick([...writes, ...writes, 'count', 'online', 'online', 'offline'])
+    log.push(`${others.indexOf(device)} ${act}`)
+    const write = async (peer: Peer): Promise<unknown> => {
+      const [list, more] = [listAt(peer, 'a'), device === cem ? 1 : 1000]
+      await list.entries()
+      if (act === 'count')
+        return list.update('7', old => old && { ...old, hours: old.hours + more })
+      if (act === 'move') return moveEntry(list, '7', { newId: `n${step}` })
+      return list.update('7', old => old ?? { ...fresh, tag: 'y' })
+    }
+    if (act === 'online') cluster.network.reconnect(device)
+    else if (act === 'offline') cluster.network.isolate(device)
+    else await cluster.ask(device, write)
+    await cluster.run(pick([100, 270, 20_000, 60_000]))
+  }
+  cluster.heal()
+  for (const each of [...others, ada, cem, ada]) {
+    await cluster.run(30_000)
+    await cluster.ask(each, peer => listAt(peer, 'a').entries())
+    if (each === ada || each === cem) await cluster.ask(each, peer => listAt(peer, 'b').entries())
+  }
+  await cluster.run(10_000)
+  const { value } = await cluster.ask(ada, peer => listAt(peer, 'b').get('7'))
+  expect(value?.hours ?? Infinity, log.join('\n')).toBeLessThan(1000)
 }

@@ -1,0 +1,132 @@
+/**
+ * Decides which repairs a device may make (`README.md`). A cluster without `authorities` has no
+ * access rules, so any device may make any. Under access rules, a server judges a repair by the
+ * rights of the device that makes it, and that device must not lend them to another writer.
+ * Otherwise Ben could change an approved expense: he edits it at its old key, and waits for Cem's
+ * device to forward that, alone or inside an edit of Cem's.
+ *
+ * So a device forwards only its own writes, and what was stored *before the move*. The rules
+ * accepted that while the entry was still at its source, just like an edit that the mover had seen.
+ *
+ * Ben may write the source, so he can leave a move's tombstone there too. A tombstone therefore
+ * counts only if the entry's home vouches for it, which he cannot write.
+ */
+import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import { isMoveTombstone, moveMissedBy, moveTombstone } from '../../../dynamo/core/move-traces.ts'
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
+import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import type { Sibling, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
+import { isSeries } from '../../../dynamo/core/versions/series.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import type { EngineLink } from '../service/engine-link.ts'
+import type { Site } from './repair.ts'
+
+/** What a key still knows of a move away from it. */
+export interface KnownMove {
+  /** `undefined` once a write has superseded it. */
+  readonly tombstone: Sibling | undefined
+  /** The tombstone's own write, and the writes before it. */
+  readonly writes: readonly SupersededWrite[]
+}
+
+/** The moves away from `site` that have one of these request ids. */
+export function movesFrom({ stored }: Site<object>, ids: readonly string[]): readonly KnownMove[] {
+  return stored.flatMap((sibling): readonly KnownMove[] => {
+    const writes = writesOf(sibling)
+    const at = writes.findIndex(({ request }) => ids.includes(request))
+    if (at < 0) return []
+    return [{ tombstone: at === 0 ? sibling : undefined, writes: writes.slice(at) }]
+  })
+}
+
+/**
+ * The moves away from `site` that may have led to `home`. A codec's value cannot name its moves, so
+ * these are the moves of the devices that have written the home.
+ */
+export function codecMovesFrom(site: Site<object>, home: Site<object>): readonly KnownMove[] {
+  const writers = new Set(home.stored.flatMap(writesOf).map(({ request }) => writerOf(request)))
+  const ids = site.stored.filter(isMoveTombstone).map(({ request }) => request)
+  return movesFrom(
+    site,
+    ids.filter(id => writers.has(writerOf(id)))
+  )
+}
+
+/** True if `edit` and the tombstone of one of these moves have superseded a common write. */
+export function hasMissed(
+  site: Site<object>,
+  edit: SiblingInfo,
+  moves: readonly KnownMove[]
+): boolean {
+  const stored = storedAs(site, edit)
+  const tombstones = moves.flatMap(({ tombstone }) => tombstone ?? [])
+  return stored !== undefined && moveMissedBy(stored, tombstones) !== undefined
+}
+
+export class RepairRights {
+  readonly #engineLink: EngineLink
+  /** True if there are no access rules. */
+  readonly areUnlimited: boolean
+
+  constructor(engineLink: EngineLink) {
+    this.#engineLink = engineLink
+    this.areUnlimited = engineLink.options.authorities.length === 0
+  }
+
+  /**
+   * True if this device has made the write or the move with this id, under the rights by which its
+   * repair is judged. That holds only for a client, because a server also writes for its users.
+   */
+  isOwn(id: string): boolean {
+    const link = this.#engineLink
+    const isClient = link.status().ticket?.role === 'client'
+    return this.areUnlimited || (isClient && writerOf(id as RequestId) === link.replicaId)
+  }
+
+  /**
+   * True if `edit` has nothing but this device's own writes, on top of what was there before one of
+   * these moves. A value contains all that its writer has seen. So if Cem has edited on top of a
+   * late edit of Ben's, his device must not forward the result.
+   */
+  isOwnEdit(site: Site<object>, edit: SiblingInfo, moves: readonly KnownMove[]): boolean {
+    if (this.areUnlimited) return true
+    const stored = storedAs(site, edit)
+    if (stored === undefined || !this.isOwn(stored.request)) return false
+    const earlier = new Set(moves.flatMap(({ writes }) => writes.map(({ request }) => request)))
+    // The latest writes come first, so the walk ends where the edit's past meets that of a move.
+    for (const write of writesOf(stored)) {
+      if (earlier.has(write.request)) break
+      if (!this.isOwn(write.request) && !wasStoredFirst(write, moves)) return false
+    }
+    return true
+  }
+
+  /** True if the server that took `edit` did not know of one of these moves yet. */
+  precedes(site: Site<object>, edit: SiblingInfo, moves: readonly KnownMove[]): boolean {
+    if (this.areUnlimited) return true
+    const stored = storedAs(site, edit)
+    if (stored === undefined) return false
+    // A server that has a closed move refuses each client's edit that has missed it. So one that is
+    // stored was taken by a server without that move. A server's own write, whose `writer` is known,
+    // is not checked, and proves nothing.
+    const closed = moves.filter(({ tombstone }) => tombstone?.expiresAtMs === moveTombstone.closed)
+    return wasStoredFirst(stored, moves) || (!edit.writer && hasMissed(site, edit, closed))
+  }
+}
+
+/** True if one server has stored first `write` and then a move's tombstone, as their dots show. */
+function wasStoredFirst({ dot }: SupersededWrite, moves: readonly KnownMove[]): boolean {
+  return moves.some(
+    ({ tombstone }) => tombstone?.dot.actor === dot.actor && tombstone.dot.counter > dot.counter
+  )
+}
+
+/** A sibling's write and those that it has superseded, the latest first. Markers are no writes. */
+function writesOf(sibling: Sibling): readonly SupersededWrite[] {
+  const isWrite = (each: SupersededWrite): boolean => !isBeginning(each) && !isSeries(each.request)
+  return [sibling, ...sibling.superseded.filter(isWrite)]
+}
+
+function storedAs({ stored }: Site<object>, { dot }: SiblingInfo): Sibling | undefined {
+  return stored.find(each => formatDot(each.dot) === dot)
+}
