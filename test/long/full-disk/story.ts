@@ -16,6 +16,7 @@ import {
   createKey,
   createPeer,
   issueTicket,
+  lastWriteWins,
   text,
   type Peer,
   type PeerOptions,
@@ -36,7 +37,9 @@ export interface Setting {
   readonly tell?: (step: string) => void
 }
 
-const listOf = (peer: Peer, name: string) => peer.collection('notes', { of: text() }).in(name)
+/** Such a text does not name its writer, so a short one is smaller than its tombstone. */
+const note = lastWriteWins(text())
+const listOf = (peer: Peer, name: string) => peer.collection('notes', { of: note }).in(name)
 const codeOf = (call: Promise<unknown>): Promise<string | undefined> =>
   call.then(
     () => undefined,

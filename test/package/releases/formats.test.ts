@@ -87,7 +87,7 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
         text
           .replaceAll(/"([\da-f]{16}|[\w-]{6}\.[\w-]{12})\\?"/g, 'ID')
           .replaceAll(/(?<=,)\d{13}(?=,")/g, 'TIME')
-          .replaceAll(/(?<=\["=",\[\[\[)(ID|""|"\*[\w-]{9}"),\d/g, 'DOT')
+          .replaceAll(/(?<=\["=",\[\[\[)(ID|"[^"]*"),\d/g, 'DOT')
       )
     }
   return entries

@@ -9,6 +9,7 @@ import {
   record,
   resolveConflicts,
   text,
+  type Conflict,
   type Conflicts,
   type DataType,
   type Peer,
@@ -371,7 +372,7 @@ describe('on a ring', () => {
     await at(cem, async peer => {
       const costs = peer.collection('costs', { of })
       const { value, conflicts } = await costs.get('1')
-      const both = conflicts?.['a.b.c'] ?? []
+      const both: readonly Conflict[] = conflicts?.['a.b.c'] ?? []
       expect(withWinners(value, conflictsByField(conflicts))).toEqual([values[1]])
       await expect(resolveConflicts(costs, '1', both, { value: 'y' })).rejects.toMatchObject({
         code: 'ERR_OPTIONS'

@@ -5,10 +5,13 @@ import { Actors } from '../../../../src/store/crdt/actors.ts'
 import { record, text } from '../../../../src/store/crdt/data-types.ts'
 import { storeOf, textOfStore } from '../../../../src/store/crdt/dot-store.ts'
 import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
+import { requireHistory } from '../../../setup/release-sources.ts'
 import { today } from './conflict-histories.ts'
 import { oldRelease } from './old-pages.ts'
 import { siblingsOf, World } from './pages.ts'
 import { bytesAfter } from './stored-sizes.ts'
+
+requireHistory()
 
 const ada = '12D3KooWEmczmcsKFetVubnBkDRUqZRn5KmAH2qMKpto8zJBRfmp'
 const ben = `12D3KooW${'z'.repeat(44)}`

@@ -5,8 +5,11 @@ import { flag, number, record, text } from '../../../../src/store/crdt/data-type
 import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
 import { effectOf } from '../../../../src/store/peer/collections/write-effect.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
+import { requireHistory } from '../../../setup/release-sources.ts'
 import { oldRelease } from './old-pages.ts'
 import { siblingsOf, World } from './pages.ts'
+
+requireHistory()
 
 const [ada, ben, cem] = ['A', 'B', 'C'].map(digit => `12D3KooW${digit.repeat(44)}`) as [
   string,
