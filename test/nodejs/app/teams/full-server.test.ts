@@ -75,7 +75,8 @@ test('a back end takes rights away, and gives none', async () => {
     () => teams.invite('flat', 'viewer'),
     () => teams.rename('flat', 'A longer name')
   ]
-  for (const gain of gains) expect(await outcomeOf(gain())).toBe('ERR_QUOTA')
+  // The server frees space in the background, so it is filled again before each change.
+  for (const gain of gains) expect(await outcomeOf(fill().then(gain))).toBe('ERR_QUOTA')
   const losses = [
     () => teams.withdraw('flat', link.id),
     () => teams.add('flat', 'cyd', 'viewer'),
