@@ -29,6 +29,14 @@ export const moveBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'request-id-proves-its-writer',
+    breaks: "a device forwards another user's edit whose request id begins like its own",
+    file: 'store/peer/collections/repair-rights.ts',
+    find: 'ownDots.includes(formatDot(dot))',
+    replace: 'ownDots.includes(formatDot(dot)) || this.#namesThisDevice(request)',
+    foundBy
+  },
+  {
     name: 'move-is-reaped-like-a-delete',
     breaks: 'an edit of last week does not follow its moved entry',
     file: 'dynamo/protocol/anti-entropy/tombstone-reaper.ts',

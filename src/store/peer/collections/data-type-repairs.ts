@@ -83,19 +83,19 @@ export class DataTypeRepairs {
     ]
     for (const plan of planners)
       for (const replica of this.#replicas) {
-        const write = unlessRefused(() => plan(replica))
-        if (write !== undefined) return [write]
+        const repair = unlessRefused(() => plan(replica))
+        if (repair !== undefined) return repair
       }
     return undefined
   }
 
-  #joinHome(stray: Replica): RepairWrite | undefined {
+  #joinHome(stray: Replica): Repair | undefined {
     const { site, siblings } = stray
     const home = this.#replicas
       .filter(each => isCopyOf(each, stray))
       .reduce((best, each) => (byArrival(each.store, best.store) > 0 ? each : best), stray)
     if (home.site === site || !mayHaveMissedMove(stray)) return undefined
-    if (this.#mayPrevail(stray, home)) return this.#renewArrival(stray, home)
+    if (this.#mayPrevail(stray, home)) return [this.#renewArrival(stray, home)]
     if (!hasRoomFor(home, stray)) return this.#moveBack(home, stray)
     const mergedWith = (part: Siblings): DotStore => mergedInto(home, site, part)
     // A sibling of the stray is `contained` if merging it would not change the home. The other
@@ -109,11 +109,11 @@ export class DataTypeRepairs {
       // The home may itself have missed a further move. Readers notice that by the move's tombstone
       // at the home's key, so this write leaves that tombstone in place.
       const write = this.#put(home.site, home.siblings, mergedWith(edits), edits)
-      return { ...write, keepsMoveTombstone: true }
+      return [{ ...write, keepsMoveTombstone: true }]
     }
     if (contained.length === 0 || !this.#mayDelete(stray, home)) return undefined
     site.format.check?.(contained)
-    return { site, replaces: contained, movesTo: home.site.path }
+    return [{ site, replaces: contained, movesTo: home.site.path }]
   }
 
   /** Another writer's edit stays within its collection, because others may have other readers. */
@@ -135,9 +135,12 @@ export class DataTypeRepairs {
    * delete there, so his own device must do that.
    */
   #mayDelete(stray: Replica, home: Replica): boolean {
-    const { moves } = lineageOf(home.store)
     const isLeftover = !isRivalOf(stray, home) && movesTo(home, stray.site).length > 0
-    return stray.site.mayWrite && (isLeftover || this.#rights.isOwn(moves[0] ?? ''))
+    return stray.site.mayWrite && (isLeftover || this.#isOwnMove(home))
+  }
+
+  #isOwnMove({ site, siblings, store }: Replica): boolean {
+    return this.#rights.isOwnMove(site, siblings, lineageOf(store).moves[0])
   }
 
   /**
@@ -147,8 +150,8 @@ export class DataTypeRepairs {
    */
   #mayPrevail(stray: Replica, home: Replica): boolean {
     const { site, siblings, store } = stray
-    const isOwnMove = this.#rights.isOwn(lineageOf(store).moves[0] ?? '')
-    if (this.#rights.areUnlimited || !isOwnMove || !isRivalOf(stray, home)) return false
+    if (this.#rights.areUnlimited || !this.#isOwnMove(stray) || !isRivalOf(stray, home))
+      return false
     const hasMovedOn = missedMoveMsOf(store) !== undefined || site.siblings.length > siblings.length
     if (hasMovedOn || !site.mayWrite || !home.site.mayWrite) return false
     if (!contains(stray, home) || contains(home, stray)) return false
@@ -173,7 +176,7 @@ export class DataTypeRepairs {
    * Ada has archived an expense without its amount, and Ben has corrected just that. His edit wins
    * over her move, as it would over a delete. So the entry moves back, with her edits.
    */
-  #moveBack(home: Replica, stray: Replica): RepairWrite | undefined {
+  #moveBack(home: Replica, stray: Replica): Repair | undefined {
     const moves = movesTo(home, stray.site)
     const mayUndoMove = (edit: SiblingInfo): boolean =>
       this.#rights.precedes(stray.site, edit, moves)
@@ -187,7 +190,7 @@ export class DataTypeRepairs {
    * Offline, Ada has moved Cara's bill to table 7, where Dan has sat down meanwhile. Online, that
    * move would have failed, so the bill goes back. Of two that have moved there, the earlier stays.
    */
-  #leaveTakenId(moved: Replica): RepairWrite | undefined {
+  #leaveTakenId(moved: Replica): Repair | undefined {
     const { site, siblings, store } = moved
     const isTaken = this.#replicas.some(
       each => each.site === site && byArrival(each.store, store) < 0
@@ -209,13 +212,19 @@ export class DataTypeRepairs {
     return site.mayWrite && to.mayWrite && mayForwardAll
   }
 
-  /** Writes `store` as a new move. That makes `moved` a stray, which a later repair deletes. */
-  #arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): RepairWrite {
+  /**
+   * Writes `store` as a new move, and deletes `moved`, in one batch whose delete waits for its put.
+   * Others have written `to`, so a later repair could not be sure that this move is its own.
+   */
+  #arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): Repair {
     const { editor, engineLink } = this.#dependencies
     const wallMs = editor.nowMs
     const lineage = { moves: [unfollowedMoveId(engineLink.replicaId, wallMs)], runs: [] }
     const move = { from: moved.site.path, to: to.path, namesSource: true, wallMs, lineage }
-    return this.#put(to, replaces, withArrival(store, move), moved.siblings)
+    return [
+      this.#put(to, replaces, withArrival(store, move), moved.siblings),
+      { site: moved.site, replaces: moved.siblings, movesTo: to.path }
+    ]
   }
 
   /** Encrypts and checks `store`, which has the values of `replaces` and of `brought`. */

@@ -7,17 +7,20 @@
  *
  * So a device forwards only its own writes, and what was stored *before the move*. The rules
  * accepted that while the entry was still at its source, just like an edit that the mover had seen.
+ * Ben can choose a request id that looks like one of Cem's, so Cem's device asks its outbox which
+ * writes are its own (`../../sync/outbox/authorship.ts`).
  *
  * Ben may write the source, so he can leave a move's tombstone there too. A tombstone therefore
  * counts only if the entry's home vouches for it, which he cannot write.
  */
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { isMoveTombstone, moveMissedBy, moveTombstone } from '../../../dynamo/core/move-traces.ts'
-import { formatDot } from '../../../dynamo/core/versions/dot.ts'
+import { compareDots, formatDot, unknownDot } from '../../../dynamo/core/versions/dot.ts'
 import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { isSeries } from '../../../dynamo/core/versions/series.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
+import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import type { Site } from './repair.ts'
 
@@ -41,7 +44,8 @@ export function movesFrom({ stored }: Site<object>, ids: readonly string[]): rea
 
 /**
  * The moves away from `site` that may have led to `home`. A codec's value cannot name its moves, so
- * these are the moves of the devices that have written the home.
+ * these are the moves of the devices that have written the home. Only request ids say so, and a
+ * writer of the source can forge them (`docs/design/threat-model.md`).
  */
 export function codecMovesFrom(site: Site<object>, home: Site<object>): readonly KnownMove[] {
   const writers = new Set(home.stored.flatMap(writesOf).map(({ request }) => writerOf(request)))
@@ -74,13 +78,28 @@ export class RepairRights {
   }
 
   /**
-   * True if this device has made the write or the move with this id, under the rights by which its
-   * repair is judged. That holds only for a client, because a server also writes for its users.
+   * True if this device has made the write, under the rights by which its repair is judged. That
+   * holds only for a client, because a server also writes for its users.
    */
-  isOwn(id: string): boolean {
-    const link = this.#engineLink
-    const isClient = link.status().ticket?.role === 'client'
-    return this.areUnlimited || (isClient && writerOf(id as RequestId) === link.replicaId)
+  #isOwn({ ownDots }: Site<object>, { request, dot }: SupersededWrite): boolean {
+    if (this.#engineLink.status().ticket?.role !== 'client') return false
+    // A name without a dot stands for an unsent edit, which the write that lists it contains.
+    const isUnsent = compareDots(dot, unknownDot) === 0
+    return isUnsent ? this.#namesThisDevice(request) : ownDots.includes(formatDot(dot))
+  }
+
+  /** Only a claim, since any writer can choose such an id. */
+  #namesThisDevice(id: string): boolean {
+    return writerOf(id as RequestId) === this.#engineLink.replicaId
+  }
+
+  /**
+   * True if this device has brought `siblings` to their key, by the move `id`. That id is a part of
+   * their value, so it counts only if nobody else has written the key.
+   */
+  isOwnMove(site: Site<object>, siblings: readonly SiblingInfo[], id = ''): boolean {
+    if (this.areUnlimited) return true
+    return this.#namesThisDevice(id) && siblings.every(each => this.isOwnEdit(site, each, []))
   }
 
   /**
@@ -91,12 +110,12 @@ export class RepairRights {
   isOwnEdit(site: Site<object>, edit: SiblingInfo, moves: readonly KnownMove[]): boolean {
     if (this.areUnlimited) return true
     const stored = storedAs(site, edit)
-    if (stored === undefined || !this.isOwn(stored.request)) return false
+    if (stored === undefined || !this.#isOwn(site, stored)) return false
     const earlier = new Set(moves.flatMap(({ writes }) => writes.map(({ request }) => request)))
     // The latest writes come first, so the walk ends where the edit's past meets that of a move.
     for (const write of writesOf(stored)) {
       if (earlier.has(write.request)) break
-      if (!this.isOwn(write.request) && !wasStoredFirst(write, moves)) return false
+      if (!this.#isOwn(site, write) && !wasStoredFirst(write, moves)) return false
     }
     return true
   }
@@ -121,9 +140,13 @@ function wasStoredFirst({ dot }: SupersededWrite, moves: readonly KnownMove[]): 
   )
 }
 
-/** A sibling's write and those that it has superseded, the latest first. Markers are no writes. */
+/**
+ * A sibling's write and those that it has superseded, the latest first. Markers are no writes. They
+ * have no dot, which tells them from a write whose id Ben has chosen to look like one.
+ */
 function writesOf(sibling: Sibling): readonly SupersededWrite[] {
-  const isWrite = (each: SupersededWrite): boolean => !isBeginning(each) && !isSeries(each.request)
+  const isWrite = (each: SupersededWrite): boolean =>
+    !isProvisional(each.dot) || (!isBeginning(each) && !isSeries(each.request))
   return [sibling, ...sibling.superseded.filter(isWrite)]
 }
 

@@ -20,6 +20,8 @@ export interface Site<Options> {
   readonly siblings: readonly SiblingInfo[]
   /** The same siblings as the owners store them, each with the writes that it has superseded. */
   readonly stored: readonly Sibling[]
+  /** The dots of those among these writes that this device knows to be its own. */
+  readonly ownDots: readonly string[]
   /** The list's format, with its encryption and its check. */
   readonly format: Format<unknown>
   readonly mayWrite: boolean

@@ -98,10 +98,12 @@ export class Reunion {
     const mayWrite = await engineLink.call('mayWrite', {}, key)
     // A sibling that has gone since the first read is missing here, and so is not forwarded.
     const request = checkRequestOptions(engineLink.options, 'get', undefined)
-    const stored = hasValue(siblings) ? await engineLink.call('siblings', {}, key, request) : []
+    const { stored = [], ownDots = [] } = hasValue(siblings)
+      ? await engineLink.call('siblings', {}, key, request)
+      : {}
     const inner = 'of' in options ? dataTypeFormat(options) : codecFormat(options)
     const format = collections.formats(list, options, () => inner)(id)
-    const site = { path, list, siblings, stored, format, mayWrite }
+    const site = { path, list, siblings, stored, ownDots, format, mayWrite }
     if (!('of' in options)) {
       sites.ofCodecs.push({ ...site, options })
       return []

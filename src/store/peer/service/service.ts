@@ -28,6 +28,7 @@ import type {
   TabCall
 } from '../../engine/input/options.ts'
 import { checkJoin, sortAddresses } from '../../engine/input/usable-addresses.ts'
+import { ownDotsAmong } from '../../sync/outbox/authorship.ts'
 import {
   refusalReporter,
   refusedEntry,
@@ -184,9 +185,14 @@ export function serviceOf(peer: Lifecycle) {
           return (await peer.view.find(key))?.record ?? emptyRecord
         })
       ),
-    /** The siblings of a key at its owners, each with the writes that it has superseded. */
-    siblings: async (caller: Caller, key: Uint8Array, request: Request) =>
-      (await peer.reads.read(key, localRequest(request, caller))).record.siblings,
+    /**
+     * The siblings of a key at its owners, each with the writes that it has superseded, and the
+     * dots of those writes that this device has made.
+     */
+    siblings: async (caller: Caller, key: Uint8Array, request: Request) => {
+      const stored = (await peer.reads.read(key, localRequest(request, caller))).record.siblings
+      return { stored, ownDots: ownDotsAmong(peer.outbox.entries.ofKey(key), stored) }
+    },
     mayWrite: async (_caller: Caller, key: Uint8Array) =>
       running().tickets?.grants('write', key) !== false,
     changes: ({ signal }: Caller, asked: CheckedChanges) => {

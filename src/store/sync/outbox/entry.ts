@@ -73,6 +73,7 @@ export interface Write extends Provenance {
 /** The most writes of other writers that an entry keeps naming. See `nameOthersSeenBy`. */
 const namedOthersMax = 3
 const noRequests: readonly RequestId[] = []
+const noWrites: readonly SupersededWrite[] = []
 const noCallRecords: readonly CallRecord[] = []
 
 export class OutboxEntry implements Write {
@@ -145,6 +146,11 @@ export class OutboxEntry implements Write {
    * earlier series. The list is empty if the entry has replaced no other.
    */
   series = noRequests
+  /**
+   * The acknowledged writes of this device whose place this entry has taken, latest first
+   * (`authorship.ts`). They are in memory only.
+   */
+  ownPast = noWrites
 
   constructor(
     number: number,

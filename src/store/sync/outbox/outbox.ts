@@ -36,6 +36,7 @@ import type { Span } from '../local/spans.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { Acknowledgements } from './acknowledgements.ts'
+import { passOnOwnPast } from './authorship.ts'
 import { assignBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Coalescing } from './coalescing.ts'
@@ -649,6 +650,7 @@ export class Outbox implements Overlay, SendingOutbox {
         ...later.callRecords
       ]
     passOnChange(this.#dependencies.protocol.peerId, earlier, later)
+    passOnOwnPast(earlier, later)
     earlier.replacement = later
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)

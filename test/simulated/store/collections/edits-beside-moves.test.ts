@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { moveFollowedMs } from '../../../../src/dynamo/core/limits.ts'
 import { addressListOf } from '../../../../src/dynamo/core/move-traces.ts'
+import { beginningPrefix } from '../../../../src/dynamo/core/versions/overdue.ts'
 import {
   counter,
   encrypted,
@@ -16,6 +17,8 @@ import {
   type Peer
 } from '../../../../src/entry/public.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
+import { withArrival, withMissedMove } from '../../../../src/store/crdt/arrivals.ts'
+import { decodeStore, encodeStore } from '../../../../src/store/crdt/dot-store.ts'
 import { ada as server } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'
 import { backUp } from '../restored-server.ts'
@@ -186,6 +189,26 @@ describe('under access rules', () => {
       ])
   })
 
+  test.each([
+    ['types on', 40, false],
+    ['reloads', 0, true],
+    ['reloads and types on', 2, true]
+  ])('an edit follows although its writer %s', async (_, edits, reloads) => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await cluster.ask(ben, tip('u:firm:new'))
+    await cluster.ask(ada, move('u:firm:new', 'u:firm:paid'))
+    cluster.heal()
+    await cluster.run(60_000)
+    if (reloads) await cluster.restart(ben)
+    await cluster.ask(ben, async peer => {
+      for (let edit = 0; edit < edits; edit++) await tip('u:firm:new')(peer)
+    })
+    expect(await afterLook(cluster, ben, 'u:firm:new', 'u:firm:paid')).toEqual([
+      undefined,
+      { ...dinner, euros: 90 + 5 * edits }
+    ])
+  })
+
   test('the mover forwards an edit that was stored before her move', async () => {
     const { cluster, ada, ben } = await withLateTip(['u:firm'])
     await goOffline(cluster, ada, 'u:firm:new')
@@ -299,6 +322,79 @@ describe('a repair lends no rights to Ben, who may write only "new"', () => {
     // An edit in "approved" is not for his eyes. Ada's move then counts, and his copy goes.
     const renumbered = await cluster.ask(laptop, peer => bills(peer, source).get('8'))
     expect(renumbered.value).toEqual(value === dinner ? dinner : undefined)
+  })
+
+  describe('if he chooses ids that begin like those of Ada', () => {
+    const key = [source, '7'] as const
+    /** Ada's move has left its tombstone at the source, where Ben reads its request id. */
+    async function adasMoveId(peer: Peer): Promise<string> {
+      return (await peer.get(key)).siblings.find(({ isMove }) => isMove)?.requestId ?? ''
+    }
+    const likeAdas = async (peer: Peer) => ({
+      requestId: (await adasMoveId(peer)).slice(0, 16) + '1'.repeat(16)
+    })
+    const storeAtSource = async (peer: Peer) =>
+      decodeStore((await peer.get(key)).values[0] as Uint8Array)
+
+    test.each([
+      ['for a data type', false, likeAdas],
+      ['for a value that she edits', true, likeAdas],
+      ['or like a marker', true, async () => ({ requestId: beginningPrefix + '0'.repeat(16) })]
+    ])('%s', async (_, editsOnTop, optionsOf) => {
+      const { cluster, ada, ben, cem: laptop, comeBack, approved } = await withApproval(source)
+      const forged = encodeStore(withMissedMove(await cluster.ask(ben, storeAtSource), 1))
+      await comeBack(laptop)
+      await cluster.ask(laptop, async peer =>
+        peer.put(key, (await peer.get(key)).context, forged, await optionsOf(peer))
+      )
+      if (editsOnTop) await cluster.ask(ada, rename)
+      expect(await approved()).toEqual(dinner)
+      expect(await afterLook(cluster, ada, source)).toMatchObject([{ euros: 85 }])
+    })
+
+    test('for a codec', async () => {
+      const cluster = await guardedCluster(1)
+      const ada = await cluster.client(own('u:firm'))
+      const ben = await cluster.client(own(source))
+      const notes = (peer: Peer, list: string) =>
+        peer.collection('u', codecs['an own codec']).in('firm').in(list)
+      await cluster.ask(ada, peer => notes(peer, 'new').put('7', null, 'Dinner'))
+      const { context } = await cluster.ask(ben, peer => peer.get(key))
+      await cluster.ask(ada, peer =>
+        moveEntry(notes(peer, 'new'), '7', { to: notes(peer, 'approved') })
+      )
+      await cluster.run(20_000)
+      // While the address is gone, the server does not know where a late edit would go.
+      await cluster.ask(ben, async peer => {
+        const addressKey = [addressListOf(source), '7'] as const
+        const address = await peer.get(addressKey)
+        await peer.delete(addressKey, address.context)
+        await peer.put(key, context, 'Caviar', await likeAdas(peer))
+        await peer.update(addressKey, () => address.values[0])
+      })
+      const look = (peer: Peer) =>
+        Promise.all(['new', 'approved'].map(async list => (await notes(peer, list).get('7')).value))
+      await cluster.ask(ada, look)
+      await cluster.run(60_000)
+      expect(await cluster.ask(ada, look)).toEqual(['Caviar', 'Dinner'])
+    })
+
+    test('for a later move', async () => {
+      const { cluster, cem: laptop, comeBack, approved } = await withApproval(source)
+      const store = await cluster.ask(laptop, storeAtSource)
+      await comeBack(laptop)
+      await cluster.ask(laptop, async peer => {
+        const moved = withArrival(store, {
+          from: key,
+          to: [source, '8'],
+          namesSource: true,
+          wallMs: cluster.peer(laptop).clock.wallMs(),
+          lineage: { moves: [await adasMoveId(peer)], runs: [] }
+        })
+        await peer.put([source, '8'], null, encodeStore(moved), await likeAdas(peer))
+      })
+      expect(await approved()).toEqual(dinner)
+    })
   })
 })
 
