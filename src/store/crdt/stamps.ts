@@ -96,7 +96,10 @@ function addRun({ runs }: Past, run: string, counter: number): void {
 function addPastOf(past: Past, value: Dotted): void {
   addRun(past, runOf(value), value[COUNTER] - 1)
   if (value[ACTOR].length === runEnd) return
-  for (const [, run, counter = 1, time] of value[ACTOR].slice(runEnd).matchAll(partOfPast)) {
+  // `matchAll` would copy the expression, at each edit of each field.
+  partOfPast.lastIndex = runEnd
+  for (let part; (part = partOfPast.exec(value[ACTOR])) !== null;) {
+    const [, run, counter = 1, time] = part
     if (run !== undefined) addRun(past, run, Number(counter))
     if (time !== undefined)
       past.unstampedUntilMs = Math.max(past.unstampedUntilMs, Number.parseInt(time, 36))

@@ -14,7 +14,7 @@
  * the replica, and `overlay` is the outbox, which has the own writes. A *name* is a key as a
  * string.
  */
-import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import {
@@ -209,17 +209,15 @@ export class LocalView {
   }
 
   /**
-   * The items of a range that this device has shown or written, by name. Owners may no longer have
-   * them, or not yet.
+   * The keys of a range that this device has shown or written, as strings (`toMapKey`). Owners may
+   * no longer have them, or not yet.
    */
-  async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
+  async namesIn(range: CheckedRange): Promise<ReadonlySet<string>> {
     await this.cache.load()
     const span = spanOf(range)
-    const keys = new Map<string, Uint8Array>()
-    for (const name of this.cache.items(range.list))
-      if (isIn(span, name)) keys.set(name, fromMapKey(name))
-    for (const key of this.overlay.keys(range.list, span)) keys.set(toMapKey(key), key)
-    return keys
+    const names = new Set(this.overlay.namesIn(span))
+    for (const name of this.cache.items(range.list)) if (isIn(span, name)) names.add(name)
+    return names
   }
 
   /**

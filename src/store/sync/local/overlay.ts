@@ -9,11 +9,13 @@ export interface OwnWrites {
   /** The record with the key's own writes on top. It is `confirmed` itself if there are none. */
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord
   has(key: Uint8Array): boolean
-  /** The items of a list, or of a span of it, that have own writes. */
-  keys(list: Uint8Array, span?: Span): Iterable<Uint8Array>
+  /** The items of a list that have own writes. */
+  keys(list: Uint8Array): Iterable<Uint8Array>
 }
 
 export interface Overlay extends OwnWrites {
+  /** Like `keys`, for a span of a list, and with each key as a string (`toMapKey`). */
+  namesIn(span: Span): readonly string[]
   /**
    * Is set while the watches (live queries) are told of a large batch of writes, a few at a time. A
    * watch sends its subscribers no update until this resolves, so that they see the whole batch in

@@ -265,15 +265,20 @@ export class Entries implements OwnWrites {
    * watch may still have such a write on the screen. With its key listed here, the watch looks at
    * the key again, and drops the write.
    */
-  keys(list: Uint8Array, span: Span = spanOf({ list })): Iterable<Uint8Array> {
-    const keys: Uint8Array[] = []
+  keys(list: Uint8Array): Iterable<Uint8Array> {
+    return this.shownIn(spanOf({ list })).map(({ key }) => key)
+  }
+
+  /** One write that is not refused for each key of a span that has such a write. */
+  shownIn(span: Span): readonly OutboxEntry[] {
+    const found: OutboxEntry[] = []
     for (const [name, entries] of this.#byKey) {
       const shown = isInSpan(span, name)
         ? entries.find(({ stage }) => stage !== 'refused')
         : undefined
-      if (shown !== undefined) keys.push(shown.key)
+      if (shown !== undefined) found.push(shown)
     }
-    return keys
+    return found
   }
 
   /**

@@ -507,8 +507,12 @@ export class Outbox implements Overlay, SendingOutbox {
     return this.entries.has(key)
   }
 
-  keys(list: Uint8Array, span?: Span): Iterable<Uint8Array> {
-    return this.entries.keys(list, span)
+  keys(list: Uint8Array): Iterable<Uint8Array> {
+    return this.entries.keys(list)
+  }
+
+  namesIn(span: Span): readonly string[] {
+    return this.entries.shownIn(span).map(({ name }) => name)
   }
 
   /**

@@ -15,7 +15,7 @@
  * its values, and not only with their sizes. The result's field `isWhole` is another matter: it is
  * false if the page may lack items.
  */
-import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../../../dynamo/core/limits.ts'
 import {
@@ -108,8 +108,7 @@ export class Ranges {
       timeoutMs: Math.max(Math.ceil(endsAtMs - this.#dependencies.clock.monotonicMs()), 1)
     })
     const scan = new RangeScan(range)
-    const localKeys = await this.#view.keysIn(range)
-    const localNames = inOrder(localKeys.keys(), range)
+    const localNames = inOrder(await this.#view.namesIn(range), range)
     // The result if too few owners answer, as the opening comment lists it.
     const withoutQuorum = (missed: MissedQuorum): Promise<RangeReading> => {
       if (scan.state === 'partial') return Promise.resolve(scan.partialPage(missed))
@@ -124,9 +123,7 @@ export class Ranges {
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isQuorumExplicit)
       const localNamesLeft = canAsk ? localNames.filter(isWithin(scan.remaining)) : []
       const localItems = await Promise.all(
-        localNamesLeft
-          .slice(0, limit)
-          .map(name => this.#withHintedCopy(localKeys.get(name) as Uint8Array))
+        localNamesLeft.slice(0, limit).map(name => this.#withHintedCopy(fromMapKey(name)))
       )
       if (!canAsk) {
         const n = this.#dependencies.protocol.owners(anyItem).length
@@ -151,7 +148,7 @@ export class Ranges {
       for (const [index, entry] of entries.entries()) {
         await slice.pauseIfOver()
         const { key } = entry
-        const reading = await this.#readingOfItem(entry, outcome, withTimeLeft())
+        const reading = await this.#readingOfItem(entry, outcome, anyItem, request, withTimeLeft)
         if (isUnknown(reading)) return withoutQuorum(reading)
         scan.advance(key, reading)
         if (scan.state !== 'full') continue
@@ -250,10 +247,12 @@ export class Ranges {
   async #readingOfItem(
     { key, record, hintedCopy, isHere }: Item,
     { replied, r, n }: RangeOutcome,
-    request: CheckedRequestOptions
+    anyItem: Uint8Array,
+    request: CheckedRequestOptions,
+    withTimeLeft: () => CheckedRequestOptions
   ): Promise<Reading> {
     if (!isWhole(record))
-      return this.#reads.read(key, request, (await this.#view.find(key))?.confirmed)
+      return this.#reads.read(key, withTimeLeft(), (await this.#view.find(key))?.confirmed)
     const ownCopy = this.#reads.mayLack(key, { status: 'ok' })
       ? await this.#reads.lastCopy(key, record, hintedCopy)
       : hintedCopy
@@ -261,7 +260,9 @@ export class Ranges {
       key,
       { kind: 'get', status: 'ok', record, replied, r, n },
       { record, hintedCopy: ownCopy, isHere },
-      mustBeMet(request, 'r')
+      mustBeMet(request, 'r'),
+      // All items of a list have the same owners, and those of `anyItem` are cached.
+      this.#reads.sourceOf(anyItem)
     )
   }
 }

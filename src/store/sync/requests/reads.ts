@@ -159,7 +159,8 @@ export class Reads {
     key: Uint8Array,
     outcome: GetOutcome,
     received: Answer,
-    isQuorumExplicit: boolean
+    isQuorumExplicit: boolean,
+    from: Reading['from'] = this.sourceOf(key)
   ): Reading {
     // During the read, the peer may have learned that it was away for long. Its hinted copy may
     // then have been deleted meanwhile, and is left out (see `hintedCopy`).
@@ -167,7 +168,6 @@ export class Reads {
       received.hintedCopy !== undefined && this.#dependencies.protocol.isClosed
         ? { ...received, hintedCopy: undefined }
         : received
-    const from = this.sourceOf(key)
     const confirmed =
       answer.hintedCopy === undefined
         ? answer.record
