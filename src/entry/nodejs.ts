@@ -9,6 +9,7 @@ import { nodejsPlatform } from '../platforms/nodejs/platform.ts'
 import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { moveGroupWith } from '../store/peer/move-group.ts'
+import { loadReunion } from '../store/peer/collections/reunion.ts'
 import { PublicPeer } from '../store/peer/peer.ts'
 import { startPeer } from '../store/peer/service/start.ts'
 
@@ -38,7 +39,7 @@ export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
  */
 export async function createPeer(options: PeerOptions): Promise<Peer> {
   const engineLink = await startPeer(nodejsPlatform(), options)
-  const peer = new PublicPeer(engineLink)
+  const peer = new PublicPeer(engineLink, loadReunion)
   const { storage } = engineLink.options
   if (typeof storage === 'string' && storage !== 'memory') keepIndexesIn(storage, peer)
   return peer

@@ -26,6 +26,7 @@ import type { workerClock } from '../../adapters/system/worker-clock.ts'
 import { leasedStorage } from '../../adapters/indexeddb/indexeddb-storage.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
+import { loadReunion } from '../../store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
 import { startPeer } from '../../store/peer/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/engine/input/options.ts'
@@ -186,6 +187,8 @@ export async function fetchWhatMayBeNeeded(
   }
 }
 
+export { loadReunion }
+
 /** Runs a peer for this tab alone. */
 export async function ownPeer(loadMember: LoadMember, options: PeerOptions): Promise<Peer> {
   supplyMissingChannel()
@@ -193,7 +196,8 @@ export async function ownPeer(loadMember: LoadMember, options: PeerOptions): Pro
     await startPeer(
       { ...browserPlatform(loadMember), otherTabs: otherTabs(loadMember, options, 1) },
       options
-    )
+    ),
+    loadReunion
   )
 }
 

@@ -15,6 +15,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { checkPeerOptions, type CheckedPeerOptions } from '../../store/engine/input/options.ts'
 import { libraryVersion } from '../../store/peer/tabs/channel.ts'
+import type { LoadReunion } from '../../store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
 import { TabLink } from '../../store/peer/tabs/tab-link.ts'
 import { checkLink, type LinkChangeOptions } from '../../store/support/link-change.ts'
@@ -146,7 +147,8 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
   }
   const tab = new Tab(platform, checked)
   await tab.start()
-  started.resolve(new PublicPeer(new TabLink(tab)))
+  const loadReunion: LoadReunion = () => scripts.engine().then(engine => engine.loadReunion())
+  started.resolve(new PublicPeer(new TabLink(tab), loadReunion))
   return started.promise
 }
 

@@ -29,6 +29,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { assert } from '../../dynamo/core/errors.ts'
 import type { RemoteMailbox } from '../../dynamo/ports/mailbox.ts'
 import { Mailboxes } from '../../store/mailbox/member/mailboxes.ts'
+import { loadReunion } from '../../store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
 import { startPeer } from '../../store/peer/service/start.ts'
 import type { Inspection, JoiningNetwork } from '../../store/engine/runtime/platform.ts'
@@ -136,7 +137,7 @@ export class PeerRun {
 
   async #create(): Promise<Peer | undefined> {
     if (this.#host.parts.profile.hasTabs === true) return undefined
-    return new PublicPeer(await startPeer(this.platform(), this.options()))
+    return new PublicPeer(await startPeer(this.platform(), this.options()), loadReunion)
   }
 
   /** What the peer is started with. */

@@ -74,7 +74,7 @@ import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
 import { Notices } from './collections/notices.ts'
-import { Reunion } from './collections/reunion.ts'
+import type { LoadReunion } from './collections/reunion.ts'
 import { Strays } from './collections/strays.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from '../sync/device/backup-source.ts'
@@ -134,7 +134,7 @@ export class PublicPeer extends EventTarget implements Peer {
   #groupProgress: Live<GroupState> | undefined
   #offline: Live<OfflineState> | undefined
 
-  constructor(engineLink: EngineLink) {
+  constructor(engineLink: EngineLink, loadReunion: LoadReunion) {
     super()
     this.#engineLink = engineLink
     this.#mirrors = new Mirrors(engineLink)
@@ -150,7 +150,13 @@ export class PublicPeer extends EventTarget implements Peer {
     const collections = new Collections({
       ...shared,
       peer: this,
-      strays: new Strays(engineLink, paths => new Reunion(this, this.#internals).run(paths)),
+      strays: new Strays(engineLink, paths =>
+        loadReunion().then(
+          Reunion => new Reunion(this, this.#internals).run(paths),
+          // The script could not be loaded, so `strays` tries again later.
+          () => 'unknown'
+        )
+      ),
       mirrors: this.#mirrors,
       mustRun: () => engineLink.mustRun()
     })

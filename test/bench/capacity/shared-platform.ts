@@ -7,6 +7,7 @@ import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
 import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import { readMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { sharedWork } from '../../../src/simulation/cluster/shared-work.ts'
+import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import type { PeerPlatform } from '../../../src/store/peer/service/member-code.ts'
 import { startPeer } from '../../../src/store/peer/service/start.ts'
@@ -34,5 +35,5 @@ const platform: PeerPlatform = {
 }
 
 export async function startClient(options: PeerOptions): Promise<Peer> {
-  return new PublicPeer(await startPeer(platform, options))
+  return new PublicPeer(await startPeer(platform, options), loadReunion)
 }

@@ -4,6 +4,7 @@ import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs
 import { connectionsMaxBrowser, neighboursMaxBrowser } from '../../../src/dynamo/core/limits.ts'
 import { createSecret, type Peer } from '../../../src/entry/nodejs.ts'
 import { platformWith } from '../../../src/platforms/nodejs/platform-parts.ts'
+import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import { startPeer } from '../../../src/store/peer/service/start.ts'
 import { poll } from '../../setup/poll.ts'
@@ -43,7 +44,8 @@ export async function mesh(url: string): Promise<void> {
               storage: 'memory',
               listen: []
             }
-          )
+          ),
+          loadReunion
         )
       )
     }

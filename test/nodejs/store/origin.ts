@@ -11,6 +11,7 @@ import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import { checkPeerOptions } from '../../../src/store/engine/input/options.ts'
 import { libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
 import { lead, type Term } from '../../../src/store/peer/tabs/leader.ts'
+import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import { TabLink } from '../../../src/store/peer/tabs/tab-link.ts'
 import { Tab, type TabPlatform } from '../../../src/store/peer/tabs/tab.ts'
@@ -83,7 +84,7 @@ export function origin(
       checkPeerOptions(platform, options)
     )
     await tab.start()
-    const peer = new PublicPeer(new TabLink(tab))
+    const peer = new PublicPeer(new TabLink(tab), loadReunion)
     peers.push(peer)
     leaving.set(peer, listeners)
     freezers.set(peer, () => {

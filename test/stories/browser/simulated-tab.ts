@@ -18,6 +18,7 @@ import { FirstVisit } from '../../../src/store/peer/tabs/first-visit.ts'
 import { checkPeerOptions } from '../../../src/store/engine/input/options.ts'
 import { pause } from '../../../src/store/support/pause.ts'
 import * as outbox from '../../../src/store/sync/outbox/stored-overlay.ts'
+import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import type { PeerPlatform } from '../../../src/store/peer/service/member-code.ts'
 import { libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
@@ -173,7 +174,7 @@ export class SimulatedTab implements Recipient {
       checkPeerOptions(device, options)
     )
     await tab.start()
-    return new PublicPeer(new TabLink(tab))
+    return new PublicPeer(new TabLink(tab), loadReunion)
   }
 
   readonly #beginFirstVisit = ({ platform: page, options }: Tab): FirstVisit => {

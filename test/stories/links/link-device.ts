@@ -11,6 +11,7 @@ import type { Invite } from '../../../src/store/api/invite.ts'
 import type { PeerOptions } from '../../../src/store/api/options.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { moveGroupWith } from '../../../src/store/peer/move-group.ts'
+import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import { startPeer } from '../../../src/store/peer/service/start.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
@@ -80,7 +81,7 @@ export class LinkDevice {
     const peer =
       this.#peers.get(storage) ??
       startPeer(this.#runOf({ cluster: storage }).platform(), options).then(
-        link => new PublicPeer(link)
+        link => new PublicPeer(link, loadReunion)
       )
     this.#peers.set(storage, peer)
     return peer

@@ -30,6 +30,7 @@ import {
   type IslandState
 } from '../../../store/peer/operations/island-mode.ts'
 import { Monitor } from '../../../store/peer/operations/monitor.ts'
+import { loadReunion } from '../../../store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
 import { startPeer } from '../../../store/peer/service/start.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
@@ -197,7 +198,7 @@ async function openFolderAndPeer(
   const opened = await openAppFolder(settings)
   if (opened.isKeyNew && !settings.startAnew) logFirstStart(settings)
   const start = async (): Promise<Peer> =>
-    new PublicPeer(await startPeer(platform, peerOptions(settings, opened)))
+    new PublicPeer(await startPeer(platform, peerOptions(settings, opened)), loadReunion)
   const peer = await (opened.isNewMachine ? startNewMachine(settings, start) : start())
   return [opened, peer]
 }

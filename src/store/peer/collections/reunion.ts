@@ -35,6 +35,14 @@ interface Sites {
 const sitesMax = 48
 const repairsMax = 16
 
+/**
+ * Gets this file's code. A page draws its local data before it has that code, which comes with the
+ * script of the engine. Every other peer has it from its start.
+ */
+export type LoadReunion = () => Promise<typeof Reunion>
+
+export const loadReunion: LoadReunion = () => Promise.resolve(Reunion)
+
 export class Reunion {
   readonly #peer: Peer
   readonly #dependencies: BatchDependencies

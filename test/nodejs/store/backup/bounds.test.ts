@@ -6,6 +6,7 @@ import { streamUnsentBytesMax, streamWaitMs } from '../../../../src/dynamo/core/
 import { nodejsPlatform } from '../../../../src/platforms/nodejs/platform.ts'
 import type { Clock } from '../../../../src/dynamo/ports/clock.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
+import { loadReunion } from '../../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
 import { startPeer as startOn } from '../../../../src/store/peer/service/start.ts'
@@ -212,7 +213,10 @@ test("a dead server's stream brings no deleted value back, and goes with the ret
     durable: true,
     listen: ['/ip4/127.0.0.1/tcp/0']
   }
-  const first = new PublicPeer(await startOn({ ...nodejsPlatform(), clock: peerClock }, options))
+  const first = new PublicPeer(
+    await startOn({ ...nodejsPlatform(), clock: peerClock }, options),
+    loadReunion
+  )
   onTestFinished(() => first.stop())
   const second = await startPeer({ ...ring, join: [addressOf(first)] })
   const [lasting, dying] = [await streamOf(first), await streamOf(second)]

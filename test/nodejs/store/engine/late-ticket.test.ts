@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { authorityOf, createKey, createPeer, issueTicket } from '../../../../src/entry/nodejs.ts'
 import { nodejsPlatform } from '../../../../src/platforms/nodejs/platform.ts'
+import { loadReunion } from '../../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { startPeer } from '../../../../src/store/peer/service/start.ts'
 
@@ -30,7 +31,10 @@ test.each([1, 2])('a ticket that comes in pause %d of a start is presented', asy
   }
   const join = server.status().addresses
   const options = { ...common, durable: false, timeoutMs: 300, join, ticket }
-  const device = new PublicPeer(await startPeer({ ...nodejsPlatform(), nextTask }, options))
+  const device = new PublicPeer(
+    await startPeer({ ...nodejsPlatform(), nextTask }, options),
+    loadReunion
+  )
   onTestFinished(() => device.stop())
   for await (const { texts } of device.watch('a')) if (texts.includes('tea')) break
   expect(device.status().connections).toHaveLength(1)

@@ -15,6 +15,7 @@ import { someRows } from '../../../../src/store/engine/disk/storage-state.ts'
 import { unsentKeys } from '../../../../src/store/sync/local/unsent.ts'
 import type { Inspection } from '../../../../src/store/engine/runtime/platform.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
+import { loadReunion } from '../../../../src/store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { startPeer as startOn } from '../../../../src/store/peer/service/start.ts'
 import { changedStorage } from '../../../setup/storage/changed-storage.ts'
@@ -55,7 +56,7 @@ async function openTab(
     platform: () => ({ ...nodejsPlatform(), inspection })
   }
   const all = { cluster: 'test', storage: 'memory', listen: ['/ip4/127.0.0.1/tcp/0'], ...options }
-  const peer = new PublicPeer(await startOn({ ...platform, otherTabs }, all))
+  const peer = new PublicPeer(await startOn({ ...platform, otherTabs }, all), loadReunion)
   onTestFinished(() => peer.stop())
   return peer
 }
