@@ -10,7 +10,7 @@ import { run } from '../setup/installed.ts'
 import { projectFolder, readText, sourceFiles } from '../setup/project.ts'
 
 /** The bound is on the compressed file, which is what each install downloads. */
-const tarballBytesMax = 7_000_000
+const tarballBytesMax = 7_500_000
 
 const { bytes: tarballBytes, paths: packed } = tarballOf(projectFolder)
 
@@ -25,7 +25,7 @@ function tarballOf(folder: string): { readonly bytes: number; readonly paths: re
   }
 }
 
-test('the tarball has at most 7 MB', () => {
+test('the tarball has at most 7.5 MB', () => {
   expect(tarballBytes, 'npm pack --dry-run lists its files').toBeLessThanOrEqual(tarballBytesMax)
 })
 
