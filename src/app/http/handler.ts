@@ -187,7 +187,7 @@ class Exchange {
   }
 
   /**
-   * Runs a read under a permit. A small answer frees it at once, and a large one after `permitMs`.
+   * Runs a read under a permit. The comment on `readPermitsMax` says when the permit is returned.
    */
   async #withReadPermit<Result>(read: () => Promise<Result>): Promise<Result> {
     const release = await this.#server.reads.enter(1)

@@ -87,6 +87,7 @@ function malformed(): Response {
     'Percent-encode every name. ' +
     'If it is "." or "..", or has such a part, put it into the query, ' +
     'with a dash in its place.'
+  // The `false` says that no write can have begun.
   const { status, error } = failureOf(
     new StoreError('ERR_USAGE', `The method, the host or the URL is not acceptable. ${advice}`),
     false
@@ -155,8 +156,8 @@ async function send(
 }
 
 /**
- * Resolves when the client has taken what was written, or has left. One that takes nothing for long
- * is disconnected.
+ * Resolves when the client has taken what was written, or has left. A client that takes nothing for
+ * `stalledMs` is disconnected.
  */
 function drained(outgoing: NodejsResponse, disconnected: AbortSignal): Promise<void> {
   return new Promise(resolve => {

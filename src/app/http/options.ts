@@ -33,8 +33,8 @@ export type Nobody = undefined | null | false | '' | 0 | 0n
 /** The options of `httpHandler`. */
 export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unknown>>> {
   /**
-   * Your own login. Any falsy result answers 401. It must not read the request's body. An open
-   * stream calls it again from time to time.
+   * Your own login. If it returns a falsy value, the request gets 401. It must not read the
+   * request's body. An open stream calls it again from time to time.
    */
   readonly login: (
     request: Request,
@@ -73,9 +73,9 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
   /** Streams that all users together may have open. @default 1,024 */
   readonly streamsMax?: number | undefined
   /**
-   * How often an open stream calls `login` again. A quiet stream then also sends a comment, for
-   * proxies. A stream ends when its grant is gone. It also ends after an hour, so that the client
-   * comes back through all of your middleware.
+   * How often an open stream calls `login` again. A quiet stream then also sends an empty comment
+   * line, so that proxies do not close it. A stream ends when its grant is gone. It also ends after
+   * an hour, so that the client comes back through all of your middleware.
    * @default 15,000
    */
   readonly loginCheckMs?: number | undefined

@@ -54,7 +54,7 @@ export class GroupHistory implements GroupHistoryCalls {
     await this.#peers.get(peer)?.recorder.flush()
   }
 
-  /** The history treats all values alike, so only this call knows their type. */
+  /** The implementation takes all values as `unknown`. The cast gives callers their value type. */
   readonly keep = ((collection: DataTypeCollection<unknown>, options?: KeepHistoryOptions) =>
     this.#keep(collection, options)) as GroupHistoryCalls['keep']
 

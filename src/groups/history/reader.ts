@@ -39,7 +39,7 @@ export interface RecordRange {
   readonly entry?: string | undefined
 }
 
-/** How far a read has come, so that a live value can watch the same items. */
+/** Which items a read has covered, so that a live query of the history can watch those items. */
 export interface Scan {
   /** The list that holds the records, and the prefix of their keys in it. */
   readonly recordList: string

@@ -234,7 +234,10 @@ export class Recorder {
     void this.#store(list, whole, firstId).then(() => this.#unrecorded.delete(whole))
   }
 
-  /** Resolves to the record's id. The change has been made, so a failure is only logged. */
+  /**
+   * Signs and stores a record. Resolves to its id, or to `undefined` if it was not stored. A
+   * failure is only logged, and does not fail the app's write.
+   */
   #store(
     list: RecordedList,
     change: Change,

@@ -199,7 +199,10 @@ export function statedFields(
   })
 }
 
-/** One node after a write, before it, and in the entry's original. */
+/**
+ * One node after a write, before it, and in the entry's *original*, which is the copy that an
+ * upgraded entry keeps of its state before the upgrade (`originals.ts`).
+ */
 type Sides = readonly [after: DotNode, before: DotNode, original: DotNode]
 
 const sidesAt = ([after, before, original]: Sides, name: string): Sides => [
@@ -219,7 +222,8 @@ function namesBelow([after, before]: Sides): readonly string[] {
 
 /**
  * Detects a forged causal context: true if `after` claims edits of other devices that `before`
- * lacks. A merge would take the real edits of those devices for removed, or for repeats.
+ * lacks. If Ben's write claims to have seen Ada's edit, but lacks it, a merge would drop her real
+ * edit as removed, or as a retry that has counted already.
  */
 export function speaksForOthers({ before, after, device, mayUpgrade }: Audited): boolean {
   const isForeign = (actor: string, counter: number): boolean => {
@@ -247,8 +251,8 @@ export function speaksForOthers({ before, after, device, mayUpgrade }: Audited):
 }
 
 /**
- * The bytes of the annotations on upgrades and repeats, which a write takes over from earlier
- * writes.
+ * The size of the metadata that records schema upgrades and recognises retries. A write inherits it
+ * from earlier writes, so the app's limit on an entry's size makes an allowance for it.
  */
 export function metadataBytes({ root }: DotStore): number {
   return JSON.stringify(

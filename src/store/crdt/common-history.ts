@@ -52,9 +52,10 @@ export function shareHistory(one: DotStore, other: DotStore): boolean {
 }
 
 /**
- * Two runs of the store's present values, for the lineage of a move (`arrivals.ts`). A copy that was
- * made of this store names those runs, however often the moved entry is edited afterwards. A store
- * with editors needs none.
+ * Returns the runs of up to two of the store's present values. A move records them in the moved
+ * entry (`arrivals.ts`). Later edits may push those runs out of the moved entry's stamps, but by
+ * the recorded runs it can still be matched with a copy from before the move. A store with editors
+ * needs none, because its version vector names its writes.
  */
 export function presentRunsOf(store: DotStore): readonly string[] {
   if (editorsOf(store).length > 0) return []
@@ -63,7 +64,11 @@ export function presentRunsOf(store: DotStore): readonly string[] {
   return values.slice(0, 2).flatMap(value => runsOf([value]).slice(0, 1))
 }
 
-/** True if the store is known only by its stamps, and one is long enough to have forgotten a run. */
+/**
+ * True if the store may have lost the name of a write that it shares with a replica. A stamp is
+ * bounded, and may keep as few as three runs besides its own. So this holds if the store has no
+ * editors, and one of its registers names more than three runs.
+ */
 export function mayHaveForgotten(store: DotStore): boolean {
   const isLong = ([values]: Pair): boolean => runsOf(values).length > 3
   return editorsOf(store).length === 0 && registersOf(store.root, store.root).some(isLong)

@@ -113,7 +113,8 @@ export function changesValues(
   const isEdit = (value: Dotted): boolean => !isUpgrade(value) && !(type && isUnset(type, value))
   // An upgrade takes the place of the unstamped value that it converts.
   const isConverted = (value: Dotted): boolean => !isStamped(value) && after.some(isUpgrade)
-  // An upgrade that is made again brings the values of its original back.
+  // An upgrade is made again when an old app's edit arrives late. That brings back the values from
+  // before the upgrade (`original`), so those do not count as gained.
   const gained = missingFrom([...before, ...original], liveValues(after))
   const lost = missingFrom(after, liveValues(before))
   return gained.some(isEdit) || lost.some(value => isEdit(value) && !isConverted(value))

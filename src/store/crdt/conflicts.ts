@@ -7,7 +7,8 @@
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes. A *register* is a node for one plain value, such as a title. A user's write there
  * is *stamped*: in place of an actor, it has a small version vector that says which values it has
- * replaced. The values of schema upgrades and of releases before 0.11.0 have no stamp.
+ * replaced. The values of schema upgrades, of `lastWriteWins` and of releases before 0.11.0 have no
+ * stamp.
  */
 import type { Conflict, Conflicts, Resolution } from '../api/conflicts.ts'
 import type { Authorship, DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
@@ -53,7 +54,7 @@ interface Register {
   readonly nodeNames: Path
 }
 
-/** A register with its different values. */
+/** A register, with its concurrent values divided into the winner and the losers. */
 interface Contest extends Register {
   readonly winner: Candidate
   readonly losers: readonly Candidate[]
@@ -204,6 +205,9 @@ export function endingsOf(
     const { nodeNames, node } = register
     const { winner, losers } = contestOf(register, store, convert)
     const own = conflicts.filter(each => isSameJson(each.path, path))
+    // `isKept` says that the winner's value stays, so only losers can end. `seen` has the values
+    // that the caller was shown: the losers that it names and, for a choice, the winner of that
+    // time.
     const isKept = choice === undefined || isSameJson(choice.value, winner.value)
     const seen = choice === undefined ? own : own.flatMap(each => [each, each.shown])
     // A value ends only if the caller has seen its latest write: Cem may have typed it again since.
@@ -259,7 +263,10 @@ export function registerAt(
   return type && isRegister ? { type, node, path, nodeNames } : undefined
 }
 
-/** The tree with the registers that these endings leave. Each map's entry around them is edited. */
+/**
+ * Applies the endings to their registers. Each map entry that encloses such a register is marked as
+ * edited by `edit`.
+ */
 export function withEndings(root: DotNode, endings: readonly Ending[], edit: Edit): DotNode {
   const ended = (node: DotNode, [name, ...below]: Path, ending: Ending): DotNode => {
     if (name === undefined)

@@ -28,9 +28,10 @@ export const dryRunEdit: Edit = {
 }
 
 /**
- * The store after the write. If nothing is `stored` yet, the new store has this `version`.
- * `withCarried` adds what goes along with a move or an undo (`moves.ts`). The writer's `endings` are
- * the conflicts that the edit ends (`conflicts.ts`).
+ * Returns the *store*, the value's CRDT state, after the write. If nothing is `stored` yet, the new
+ * store has this `version`. `withCarried` adds the hidden state that a moved or restored value
+ * brings along, such as its counts (`moves.ts`). `writer.endings` lists the conflicts that this
+ * edit resolves (`conflicts.ts`).
  */
 export function edited<Value>(
   type: DataType<Value>,
@@ -60,11 +61,10 @@ export function edited<Value>(
   const root = withRemovalsRecorded(before, written, upgraders)
   // An *actor*, the writer's id in a dot, must not be used again once a map's key with its work has
   // been removed. A concurrent edit may bring that key back with the actor's old count, which a
-  // later count of the same actor would replace.
-  // The actor notices such a removal by its *trace*, a number that measures its work under map
-  // keys. It goes on only if its next edit finds the trace that is recorded here. This trace covers
-  // the tree both before and after the edit. So if this very edit has removed such a key, the next
-  // edit finds a smaller trace too, and begins a new actor.
+  // later count of the same actor would replace. To notice such a removal, the writer remembers the
+  // actor's *trace*, a number that measures the actor's work under map keys. The next edit computes
+  // the trace again, and begins a new actor if it differs. The remembered trace covers the tree
+  // both before and after this edit, so it also differs if this very edit has removed such a key.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)
@@ -74,8 +74,9 @@ export function edited<Value>(
 /**
  * True if a put *states* every field, which is to write it with a new time even if it is unchanged.
  * A put over a record or a map states only what differs. Otherwise Ada's tick, saved as
- * `{ ...item, done: true }`, would restate the title that Ben has just corrected. A put that differs
- * in nothing can only be meant to assert the whole value.
+ * `{ ...item, done: true }`, would restate the title that Ben has just corrected. But if a put
+ * equals the stored value, stating only the differences would write nothing. Such a put is taken to
+ * assert the whole value, and states every field.
  */
 function statesAll<Value>(
   type: DataType<Value>,

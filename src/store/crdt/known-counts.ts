@@ -55,8 +55,9 @@ import {
 /** The cache of counts, as the format of one entry uses it. */
 export interface EntryCounts {
   /**
-   * A value is being deleted, or it was read. A read gives the hybrid time at which the owners took
-   * the value, or `Infinity` if they have not yet.
+   * Remembers the counters of a value that was read, or is being deleted. For a read, `observation`
+   * is the hybrid time of the value's latest sibling, or `Infinity` if the owners do not have all
+   * its siblings yet.
    */
   track(type: DataType<unknown>, root: DotNode, observation: number | 'delete'): void
   /** The store `after` an edit, with the counts that its new counters begin with. */
@@ -73,7 +74,11 @@ interface CountsEdit extends Pick<Writer, 'isPut' | 'retiresLate'> {
   readonly hybridTime: number
 }
 
-/** The hybrid time of the value in which a counter was read, or how this page has removed it. */
+/**
+ * What this page last did with a counter. A number is the hybrid time of the value in which it read
+ * the counter. An edit is the one that removed the counter, and `'delete'` says that the page
+ * deleted the whole entry.
+ */
 type Observation = number | CountsEdit | 'delete'
 
 interface Counter {
@@ -229,7 +234,9 @@ export class KnownCounts {
     // applied to lacks that counter.
     const replaced = wasRemovedHere || hasSameSumHere ? countsOf(here) : []
     const isPutBack = hasSameSumHere && (isSourceOf(counter, here) || isOfThisPut(here, own))
-    // A counter with counts from this place has been moved away from here, and is on its way back.
+    // `read` is a counter with the same key, field and sum that this page has read. If it lies
+    // elsewhere, and shares an actor with the counts that are replaced here, then it was moved away
+    // from here, and this put brings it back.
     const read = this.#readIndex.get(indexKeyOf(counter))
     const isReturning =
       read !== here &&
@@ -245,7 +252,10 @@ export class KnownCounts {
     return lastCounts([...counts, ...ofSameActors, ...cancelled(ofOtherActors, edit)])
   }
 
-  /** Remembers the counters below `node`, except those that are `staying`. */
+  /**
+   * Remembers the counters below `node`. For an edit, `staying` is the same node after that edit,
+   * and only the counters that it lacks are remembered, as removed.
+   */
   #track(
     node: DotNode,
     cursor: Cursor,
@@ -375,7 +385,11 @@ function isRemoved(
   return keyEdits.length > 0 && keyEdits.every(dot => hasSeen(before.seen, dot))
 }
 
-/** Returns the counts together with their cancelling counts, or nothing if they are too many. */
+/**
+ * Returns the counts together with their cancelling counts, or nothing if they are too many. The
+ * limit is higher with full replication (`retiresLate`), where a counter keeps a count for each
+ * page load that has edited it.
+ */
 function cancelled(counts: readonly Dotted[], { retiresLate }: CountsEdit): readonly Dotted[] {
   const both = lastCounts([...counts, ...counts.map(cancelling)])
   const countsMax = retiresLate ? cancelledVisitsMax : cancelledCountsMax

@@ -5,8 +5,9 @@
  *
  * - An element of a set, or an edit of a map's entry, stays unless one of the stores has removed
  *   it.
- * - An entry of a map is the merge of what the writers of its remaining edits left in it
- *   (`snapshots.ts`). So an edit that wins over a removal keeps the value that its writer saw.
+ * - An entry of a map is the merge of the *snapshots* of its remaining edits. An edit's snapshot is
+ *   the entry as the writer of that edit left it (`snapshots.ts`). So an edit that wins over a
+ *   removal keeps the value that its writer saw.
  * - Counts and the values of registers are never removed, only replaced by later ones. A register
  *   keeps each value that no other has replaced (`stamps.ts`).
  * - A counter counts a request once, however many of its attempts it has (`attempts.ts`).
@@ -68,8 +69,9 @@ type Upgraders = ReadonlyMap<string, number>
 const nothing: ReadonlyMap<string, number> = new Map()
 
 /**
- * Merges the stores. Even a single store may need that, because release 0.1.0 may have stored it,
- * whose merge ignored upgrades, retired actors and repeats.
+ * Merges the stores. Even a single store may need a merge, because release 0.1.0 may have stored
+ * it. That release's merge did not handle upgrades, retired actors, or requests that were counted
+ * twice.
  */
 export function mergeStores(inputs: readonly DotStore[]): DotStore {
   const mayConflict =
@@ -154,8 +156,8 @@ function mergedEntry(
   const merged = { ...mergedChildren([...snapshots, ...upgrades], upgraders), values: edits }
   if (haveSameEdits || edits.length < 2 || !hasAllRemovalAnnotations(merged, upgraders))
     return merged
-  // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the
-  // writer had.
+  // The upgrades' values are added to every snapshot. A writer may have had an upgrade that loses,
+  // and the values of the winning upgrade must then take its place in that writer's snapshot.
   const upgraded = { ...onlyBy(actor => upgraders.has(actor), merged), values: [] }
   const snapshotOf = (edit: Dotted): DotNode => {
     const own = snapshots.filter(({ node }) => hasDot(node, edit))
@@ -219,8 +221,10 @@ function mergedValues(
 }
 
 /**
- * The latest value of each actor, of those that no side has dropped. A stamp is short, so Ada and
- * Ben may get the same one if they create one entry at once. Their values both stay if they differ.
+ * Leaves out the values that a side has dropped, and returns the latest remaining value of each
+ * actor. A stamped value has its stamp in place of an actor. Stamps are short, so Ada and Ben may
+ * get the same stamp if they create one entry at once. So stamped values are also told apart by
+ * their JSON, and both stay if they differ.
  */
 function survivors(
   sides: readonly Side[],

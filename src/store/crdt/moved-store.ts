@@ -52,7 +52,8 @@ function actorFor(...parts: readonly unknown[]): string {
 }
 
 /**
- * Returns the store to write at the destination. `value` is the result of the move's change.
+ * Returns the store to write at the destination. A move may change the entry on its way, and
+ * `value` is the entry's value after that *change*.
  *
  * The store records the key that it comes from, so that `areReplicas` can recognise it later. For
  * that, its version vector gets an actor that is derived from that key. The actor has the counter
@@ -115,9 +116,9 @@ export function haveSameContent(one: DotStore, other: DotStore): boolean {
 }
 
 /**
- * The store for another collection, which has the type `to` and this `version`. The annotations on
- * requests and on the entry before its upgrade stay behind, because they can quote a field that is
- * left out.
+ * The store for another collection, which has the type `to` and this `version`. Fields that `to`
+ * lacks are left out. So are the annotations that recognise retries, and the copy of the entry from
+ * before its upgrade, because they can quote such a field.
  */
 export function converted(store: DotStore, from: Type, to: Type, version: number): DotStore {
   const isRenumbered = version !== store.version

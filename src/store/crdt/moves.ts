@@ -41,7 +41,7 @@ export interface NodeAddress {
   readonly key: string
   /** The innermost field below that key. */
   readonly field: string
-  /** The last edits of that key. An entry's id has none. */
+  /** The dots of the last edits of the map key `key`. It is empty if `key` is the entry's id. */
   readonly keyEdits: readonly Dotted[]
   /**
    * Decides whether the counts of a moved counter are renamed. A counter has one count for each

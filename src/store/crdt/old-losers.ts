@@ -20,7 +20,7 @@ import { originalsIn } from './originals.ts'
 import { isStamped } from './stamps.ts'
 import { bylinesOf, writerOf } from './writers.ts'
 
-/** How many of the original's latest values are tried, to find the one that a result is made of. */
+/** How many of the original's registers `writerOfResult` tries, the latest written first. */
 const trialsMax = 32
 
 interface OldLosers<Value> {
@@ -34,9 +34,11 @@ interface OldLosers<Value> {
    */
   readonly withOldChoice: (store: DotStore, endings: readonly Ending[], value: Value) => Value
   /**
-   * The writer of the latest value from which `upgrade` has made this `result`. Ben's old app sets
-   * 7 euros, and Cem's then renames the bill. The 700 cents are Ben's, because a trial with other
-   * euros changes them, and one with another title does not.
+   * Finds whom to name as the writer of `result`, the value that `upgrade` has made at `path`. It
+   * alters one field of the original at a time, the latest written first, and runs `upgrade` again.
+   * The first field that changes the result gives the writer. Say that Ben's old app sets 7 euros,
+   * and Cem's then renames the bill. Another title leaves the 700 cents as they are, but other
+   * euros change them, so they are Ben's.
    */
   readonly writerOfResult: (
     store: DotStore,

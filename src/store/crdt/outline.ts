@@ -69,8 +69,9 @@ export function outlineOf(store: DotStore): DotStore {
 }
 
 /**
- * The store of an outline, as far as an edit needs it. `current` is the root of the stored entry,
- * and `sent` that of a new entry with the client's value.
+ * Turns an outline back into a *store*, the CRDT state that an edit is applied to, by replacing
+ * each hash with the value that has it. `current` is the root of the stored entry, and `sent` that
+ * of a new entry with the client's value.
  *
  * A hash may be found in neither. Ada has read "Milk" and sends "Soy milk", while Ben has replaced
  * it with "Oat milk". Then the text "Oat milk" stands in for "Milk", under the causal metadata of

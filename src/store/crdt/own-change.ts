@@ -139,8 +139,8 @@ function changedRegister(base: DotNode, written: DotNode): readonly Dotted[] | u
  * change must not be applied.
  *
  * The leaves that `change` names are skipped, because the device has overwritten what it saw there.
- * All others are compared by content. The times of registers would mislead: when release 0.7.0
- * undid a delete, it gave every register a later time.
+ * All others are compared by content. Comparing the times of registers would mislead, because when
+ * release 0.7.0 undid a delete, it gave every register a later time.
  */
 export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotStore): boolean {
   const isSame = (own: DotNode, other: DotNode, parent: string): boolean =>
@@ -153,7 +153,8 @@ export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotS
       if (name !== REGISTER_NODE) return change.leaves.has(path)
       const ownMs = latest(ownChild.values)?.[TIME]
       const otherMs = latest(otherChild.values)?.[TIME]
-      // A page of another version has more fields, or fewer.
+      // The times only tell whether each side has a value. A register that one side lacks is no
+      // difference, because a page of another schema version has more fields, or fewer.
       if (ownMs === undefined || otherMs === undefined) return true
       return change.leaves.has(path)
     })

@@ -64,8 +64,8 @@ export function issuesOf(
 }
 
 /**
- * Bounds the issues of an entry or an error. A value of 1 MiB may have 500,000 of them, each below
- * the same long name.
+ * Bounds how many issues an entry or an error lists, and how long each name in an error's paths is.
+ * A value of 1 MiB may have 500,000 issues, and the path of each may repeat one very long key.
  */
 const issuesMax = 100
 const stepLengthMax = 256

@@ -32,7 +32,9 @@ export function writerOf(value: Dotted, bylines: readonly string[]): string | un
   return byline === undefined || namesake !== undefined ? undefined : peerIdIn(byline)
 }
 
-/** The store that lists these `bylines` too, and none whose values have all been replaced. */
+/**
+ * Adds `bylines` to the store's list of writers, and drops each byline whose tag is on no value.
+ */
 export function withWriters(store: DotStore, bylines: readonly string[]): DotStore {
   const known = new Set([...bylinesOf(store), ...bylines])
   if (known.size === 0) return store

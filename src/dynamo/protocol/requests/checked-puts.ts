@@ -191,7 +191,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
         rewritable: companionKey => this.dependencies.operations.rewritable(companionKey)
       }
     }
-    // Then a missed move, and the validator.
+    // Next, a client's write is checked for a missed move, and then by the validator. A member has
+    // no `grants`, and its writes skip both checks.
     if (grants === undefined) return true
     const move = kindOfMissedMove(before, delta)
     if (move === 'open' && call.followsMove !== true) {
@@ -240,8 +241,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
 
   /**
    * Returns a majority of the owners. In *island mode* a server reaches no majority and serves its
-   * clients alone, so this is 1. Even then, a write that has seen more than that replica is refused
-   * only after a read from all owners.
+   * clients alone, so this is 1. The island still needs a read from all owners before it refuses a
+   * client whose context has writes that the island lacks.
    */
   #quorumOf(owners: readonly PeerId[]): number {
     return this.dependencies.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1

@@ -33,9 +33,10 @@ export const lateEditVerdict: Verdict = {
 
 /**
  * The kind of move that the write in `delta` has missed, if any. A move is `'closed'` if it took
- * the entry to other users or into another shape, and no edit can follow it. Any other move is
- * `'open'`, and {@link verdictAtDestination} decides. Ben's write is judged all the same if Cem's
- * late edit has revived the entry already.
+ * the entry to other users or into another shape, and the coordinator then refuses every late edit.
+ * Any other move is `'open'`, and {@link verdictAtDestination} decides. Cem's late edit may have
+ * revived the entry already. Ben's write has still missed the move then, as long as the move's
+ * tombstone is among the siblings.
  */
 export function kindOfMissedMove(
   before: StoredRecord,

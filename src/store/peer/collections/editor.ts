@@ -5,9 +5,10 @@
  *
  * - `fresh`: what this tab shows, if that is up to date or the device knows that it is offline.
  * - `early`: what this tab shows although it may be stale, as just after a start. A text field that
- *   waited would lose the letters that are typed meanwhile. The update is sent only when the owners
- *   have answered, and is applied again to their value if it would undo a change. Only then does
- *   the application's function run twice.
+ *   waited would lose the letters that are typed meanwhile. The update normally waits for the
+ *   owners' answer before it is sent (`waitPolicyOf`). If it would undo a change of theirs, the
+ *   application's function runs again on their value, and so do the functions of the edits that
+ *   build on it.
  * - `read`: in any other case, what the running peer reads.
  *
  * What others have written meanwhile is merged with the result, like any concurrent write.
@@ -106,6 +107,8 @@ export class Editor {
       ? undefined
       : shown && optimisticBytes && shownEdit(optimisticBytes, shown.siblings, request)
     const waitPolicy = waitPolicyOf(change, basis, asShown)
+    // A server may have rendered siblings into the page that the running peer has never received.
+    // The request must name those, or the write would not supersede them.
     const rendered = renderedAmong(write.base)
     const call = (): Promise<PutResult> =>
       this.#send(

@@ -148,8 +148,10 @@ export class EntryWrite<Value> {
     stored: Siblings | undefined
   ): void => {
     const base = this.#draftBase ?? previous?.item?.siblings ?? stored
-    // Applied to nothing, the put would not replace a value that is about to be loaded.
+    // The stored siblings are not known yet. A put that became final now would not replace the
+    // value that is about to be loaded, so it goes on waiting.
     if (base === undefined) return
+    // The owners have not answered, so `base` counts as a cached copy (`true`).
     this.#applied = this.#apply(base, true)
     this.#dependencies.edit.previous = previous
   }
@@ -250,8 +252,9 @@ export class EntryWrite<Value> {
    * the change has seen do not count, because it replaces them.
    *
    * An edit that names none says nothing about the expiry. If Ann has added one since Ben's screen
-   * was drawn, his tick keeps hers. That needs a later write than the one on his screen, because a
-   * restored server may still have an expiry that was lifted since.
+   * was drawn, his tick keeps hers. But an expiry counts as added only if its sibling is later than
+   * all siblings on his screen. An older sibling may come from a restored server, and have an
+   * expiry that was lifted since.
    */
   #mergedExpiryMs({ base, own }: AppliedChange, others: Siblings): number {
     if (this.#dependencies.request.expiresAtMs !== undefined)

@@ -27,6 +27,7 @@ export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
  * @example copyWithoutMinusZero({ x: Math.round(-0.25) })
  */
 export function copyWithoutMinusZero<Value>(value: Value): Value {
+  // The `true` lets -0 pass the check, and `JSON.stringify` writes it as 0.
   return decodeJson(encodeJson(value, true)) as Value
 }
 

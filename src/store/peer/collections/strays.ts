@@ -92,7 +92,8 @@ export class Strays {
    * Returns another place at which this tab has seen the entry, as JSON. Say that Ada and Ben move
    * one entry to different lists. Each copy looks like the result of an ordinary move, and the
    * source has only tombstones. The duplicate shows only when one tab reads both copies. The same
-   * holds for an edit beside a move to another team, which leaves no address.
+   * holds if Ben edits an entry while Ada moves it to another team, because such a move leaves no
+   * forwarding address at the source.
    */
   #otherPlaceOf(path: EntryPath, store: DotStore, hasSign: boolean): string | undefined {
     const arrival = arrivalOf(store)

@@ -56,10 +56,10 @@ export function tracesOf(run: Pick<Run, 'options' | 'tickets'>, route: MoveRoute
   if (keepsShape)
     return { tombstone: isOfCodec ? moveTombstone.ofCodec : moveTombstone.followed, addressKey }
   // The destination may be unable to store a late edit, so the move is marked as `closed`, and a
-  // server refuses such an edit. But a cluster may have no server that does, and the edit is then
-  // stored at the source. A data type's edit can still follow if it has changed only fields that
-  // the destination has, so the move leaves an address. A codec's value has no fields, and gets
-  // none.
+  // server refuses such an edit. But a cluster may have no server to refuse it, and the edit is
+  // then stored at the source. A data type's edit can still follow if it has changed only fields
+  // that the destination has, so the move leaves an address. A codec's value has no fields, and
+  // gets none.
   return { tombstone: moveTombstone.closed, ...(!isOfCodec && { addressKey }) }
 }
 

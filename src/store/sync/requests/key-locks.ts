@@ -113,7 +113,10 @@ export class KeyLocks {
     return this.#queues.size > 0 && this.#queues.has(toMapKey(key))
   }
 
-  /** Refuses the first update that waits; false when none does. */
+  /**
+   * Refuses the first waiter of the key that has been locked longest, among the keys with waiters.
+   * Another key's waiter may be older. Returns false if no update waits.
+   */
   refuseOldest(error: StoreError): boolean {
     for (const queue of this.#queues.values()) {
       const [refuse] = queue.values()

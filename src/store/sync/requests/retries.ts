@@ -22,8 +22,9 @@ import {
 } from './earlier-releases/unfolded-ids.ts'
 
 /**
- * The id with which a delete goes on. A caller may pass the stored id of its first attempt, which
- * must not be folded again. So if `record` has that attempt, the result is its retry id.
+ * Returns the request id under which a delete is written, which is normally the caller's `id`. A
+ * caller may pass the stored id of its first attempt, which must not be folded again. So if
+ * `record` has that attempt, the result is its retry id.
  */
 export function deleteRequest(record: WholeRecord, id: RequestId, members: Writers): RequestId {
   const isStoredId = requestOf(id, undefined) === id && writeOf(record, id) !== undefined
