@@ -9,8 +9,9 @@
  * Their contexts differ, so each adds one like. If Ada sends the same context with the same body
  * again, that is a retry, and counts once.
  *
- * A context also has the entry's expiry. If the entry is gone when Ada's write arrives, nothing else
- * tells the server that she is bringing back a door code that must end.
+ * A context also has the entry's expiry. Say that Ada reads a door code that expires at noon, and
+ * writes it back after it has gone. Only her context can then tell the server that the entry was
+ * meant to expire.
  */
 import { concatBytes, fromBase64Url, toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'

@@ -25,7 +25,8 @@ export class ListQuota {
 
   /**
    * Makes a write that may add `key` to its list. The list is counted in several range reads, and
-   * `onRead` is called for each. Throws `ERR_LIST_FULL`.
+   * `onRead` is called for each, so that the caller can charge it to the user's rate limit. Throws
+   * `ERR_LIST_FULL`.
    */
   async adding<Result>(
     grants: readonly Grant[],

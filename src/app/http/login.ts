@@ -1,7 +1,7 @@
 /**
  * Authentication and authorisation of HTTP requests. The app's `login` says who sent a request, and
- * which keys she may read and write (her *grants*). They are checked by the same code as the grants
- * in a page's access token.
+ * which keys she may read and write (her *grants*). Those grants are checked by the same code as
+ * the grants in a page's access token.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { grantsMax } from '../../dynamo/core/limits.ts'

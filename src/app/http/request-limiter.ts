@@ -41,7 +41,7 @@ export interface Admission {
   isSmall(): boolean
   /** False while the user, or all users together, hold as many bytes as they may. */
   hasCapacity(): boolean
-  /** Releases its permit and its bytes. It may be called twice. */
+  /** Stops counting the request as open, and releases its bytes. It may be called twice. */
   end(): void
 }
 
@@ -132,7 +132,7 @@ class ConcurrencyLimit {
     this.#what = what
   }
 
-  /** Returns the function that releases the permit. */
+  /** Counts one more open request or stream, and returns the function that takes that back. */
   acquire(user: string, ofUserMax: number, ofAllMax: number): () => void {
     if ((this.#ofUsers.get(user) ?? 0) >= ofUserMax)
       throw overloaded(429, `This login has ${ofUserMax} ${this.#what}, and may have no more.`)

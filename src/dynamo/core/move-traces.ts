@@ -89,7 +89,10 @@ export function keyAt([list, id]: EntryPath): Uint8Array | undefined {
   return key.length <= keyBytesMax ? key : undefined
 }
 
-/** In a scope, a backslash only escapes itself or a colon. So `in()` never gives such a name. */
+/**
+ * No list of an app ends with this suffix, because `collection.in()` writes a backslash only before
+ * another backslash or a colon, and here one comes before `@`.
+ */
 const addressesSuffix = String.raw`:\@moved.1`
 
 /** The list with the forwarding addresses of the entries of `list`. */
@@ -101,9 +104,11 @@ export const isAddressKey = (key: Uint8Array): boolean =>
   isAddressList(toMapKey(partsOf(key)?.[0] ?? key))
 
 /**
- * Reads the siblings of a forwarding address. Returns `first`, and then the places to which entries
- * of that id have moved, the latest first. They are only hints, because anybody who may write the
- * entry may write its address too. A malformed sibling is ignored.
+ * Reads the siblings of a forwarding address. Returns the places to which entries of that id have
+ * moved, the latest first, and at most `forwardingPlacesMax` of them. A move that writes a new
+ * address passes its own destination as `first`, which then leads the list. The stored places are
+ * only hints, because anybody who may write the entry may write its address too. A malformed
+ * sibling is ignored.
  */
 export function placesIn(
   siblings: readonly { readonly text: string | undefined; readonly hybridTime: number }[],

@@ -59,7 +59,8 @@ export function liveAnswer<Result, State extends Known>(
         .then(answer => signal.aborted || show(answer))
         .catch((error: unknown) => {
           fail(error)
-          // The first query has failed, so nothing is watched. The list's next change tries again.
+          // If no query has succeeded yet, nothing is watched, and nothing would start another run.
+          // So the list itself is watched, and its next change runs the query again.
           if (watches.size === 0 && !signal.aborted)
             watches.set('', list.plain.live({ limit: 1 }).subscribe(refresh))
         })

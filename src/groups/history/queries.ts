@@ -16,7 +16,10 @@ import { scanOf, type Reader, type Scan, type Verified } from './reader.ts'
 import type { RecordedList } from './recorded-list.ts'
 import type { Recorder } from './recorder.ts'
 
-/** A query gives up after it has skipped this many records that add nothing to its result. */
+/**
+ * `readBin` gives up after it has skipped this many records that add nothing to its result, and
+ * `readUnconfirmed` after it has read this many.
+ */
 const passedRecordsMax = 10_000
 /**
  * `wasUndone` reads at most this many records of an entry. In doubt, the entry stays in the bin.

@@ -57,8 +57,9 @@ export const sequenceMax: number = 16 ** sequenceDigits
 
 /**
  * Encodes and signs a change. A change that is too large loses its values, and then the names of
- * its fields too. Without the random `salt`, the hash in the id of an encrypted record would let
- * somebody confirm a guess of its content.
+ * its fields too. A record's id is part of its key, so it stays readable when the record is
+ * encrypted. The random `salt` keeps somebody from confirming a guess of the content by the hash in
+ * that id.
  */
 export async function signRecord(
   change: Change,

@@ -1,8 +1,8 @@
 /**
- * Allocates the replica ids of the CRDTs. An *actor* is the author of edits of a counter, a set or
- * a map. A counter stores one count for each actor, and an actor's next edit replaces its count. So
- * an actor may continue only from its own last edit. If it counted 5, then read a value that still
- * has its 3 and added 1, it would store 4.
+ * Allocates the *actors* of the CRDTs, which the literature calls replica ids. An actor is the
+ * author of edits of a counter, a set or a map. A counter stores one count for each actor, and an
+ * actor's next edit replaces its count. So an actor may continue only from its own last edit. If it
+ * counted 5, then read a value that still has its 3 and added 1, it would store 4.
  *
  * A disk cannot tell what the last edit was, because it may have been restored or copied. So an
  * actor lives in memory, and ends with its page or process. It also ends in two more cases, and the
@@ -17,8 +17,9 @@
  *
  * `seen` is a value's version vector: the last counter of each actor. Under a device's own name, it
  * has the time up to which that device's actors are *retired*, and no longer listed one by one. An
- * actor's *trace* is a number that shrinks only when a map's key with its work is removed, which is
- * how the actor notices the second case.
+ * actor's *trace* is the sum of the counters of its last edits in each entry of the value's maps.
+ * Only the removal of a key makes it smaller. So an actor notices the second case when its trace
+ * differs from the one that its last edit left.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -275,7 +276,7 @@ export function startTimesOf(device: string, seen: ReadonlyMap<string, number>):
     .sort((a, b) => b - a)
 }
 
-/** True if `seen` has the actor's device, with a time at which the actor had begun. */
+/** True if the actor began no later than the time up to which its device's actors are retired. */
 export function isRetired(actor: string, seen: ReadonlyMap<string, number>): boolean {
   const origin = originOf(actor)
   return origin !== undefined && origin.beganMs <= (seen.get(origin.device) ?? 0)

@@ -85,8 +85,9 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 }
 
 /**
- * Puts the request of a sibling into the annotation that still lacks it. The request is empty for a
- * tab's own edit, which has none yet.
+ * Fills in the annotation that has no request yet. `request` is the request id of the sibling from
+ * which `store` was read. It is empty if that sibling is a tab's own edit that has not been given
+ * an id yet.
  */
 export function writtenBy(request: string, store: DotStore): DotStore {
   const annotations = annotationsOf(store.root)
@@ -182,9 +183,10 @@ export function withRepeatsUndone(store: DotStore): DotStore {
 }
 
 /**
- * Adds the counts that undo repeats to the counters below `node`. They go into the merged entry of
- * a map, and into none of its snapshots. If a removal later takes one attempt away, the undoing
- * count goes too, and the other attempt counts.
+ * Adds the counts that undo repeats to the counters below `node`. A map's entry with concurrent
+ * edits is the merge of their *snapshots*, each of which is the entry as one edit left it
+ * (`snapshots.ts`). The undoing counts go only into that merge, and into no snapshot. So if a
+ * removal later takes one attempt away, the undoing count goes too, and the other attempt counts.
  */
 function undoneBelow(node: DotNode, additions: readonly AttemptAddition[], depth: number): DotNode {
   const changed = duplicatesBy(additions, ({ path }) => path[depth] ?? COUNTER_NODE).flatMap(
@@ -210,8 +212,9 @@ function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotN
   const { values } = counter
   const isCounted = (addition: AttemptAddition): boolean =>
     values.some(([actor, last]) => actor === addition.actor && last >= addition.counter)
-  // True if a sum contains this count. The counts of a device's old actors are folded into one sum
-  // (`retirement.ts`). That has the device's name, with which the names of its actors begin.
+  // A device *retires* its old actors by folding their counts into one sum (`retirement.ts`). This
+  // is true if such a sum contains `count`. A sum is stored under the device's name, and an actor's
+  // name begins with that name, so `startsWith` finds the sums of the right device.
   const isSummed = (count: Dotted): boolean =>
     !withoutSummed([...values.filter(([actor]) => count[ACTOR].startsWith(actor)), count]).includes(
       count
@@ -226,8 +229,9 @@ function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotN
 
 /**
  * The count that undoes an addition. Its actor has the start time of the addition's actor, so the
- * two are retired together. Its counter is 0, so a merge rather drops it than keeps it without the
- * addition. A dropped one is made again.
+ * two are retired together. Its counter is 0, which every version vector covers, so a merge may
+ * take it for removed and drop it. That is the safe mistake, because `withRepeatsUndone` makes a
+ * missing count again. An undoing count that outlived its addition would make the counter wrong.
  */
 function undoing({ actor, counter, amount }: AttemptAddition): Dotted {
   // Three bytes take the place of the actor's random ones, and differ for each of its edits.

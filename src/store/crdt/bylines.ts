@@ -1,6 +1,7 @@
 /**
- * A peer id is longer than most values, so a stamp (`stamps.ts`) names its writer by a *tag* of
- * four characters. A *byline* is a text that gives the peer id for one tag.
+ * A register's value has a *stamp*, which says who wrote it and what it replaced (`stamps.ts`). A
+ * peer id is longer than most values, so the stamp names its writer by a *tag* of four characters.
+ * A *byline* is a text that gives the peer id for one tag.
  *
  * | byline | is |
  * | --- | --- |
@@ -36,7 +37,10 @@ function cached(compute: (text: string) => string): (text: string) => string {
   }
 }
 
-/** A number in the digits `from`, as `length` of the digits `to`. */
+/**
+ * Converts a number from one base to another. `from` and `to` are the alphabets of the two bases,
+ * and the result is padded to `length` digits.
+ */
 function converted(digits: string, from: string, to: string, length: number): string {
   const [fromBase, toBase] = [BigInt(from.length), BigInt(to.length)]
   let number = 0n

@@ -169,6 +169,9 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
 function restoredRegister(value: Dotted, old: readonly Dotted[]): DotNode {
   const stamped = old.filter(isStamped)
   const [shown] = old
+  // If the undo has written the stamped value that was shown, the old values come back with their
+  // stamps. Otherwise `value` is stored without a stamp, at the time of the value that was shown,
+  // and only the older stamped values stay beside it.
   if (shown !== undefined && isStamped(shown) && shown[JSON_TEXT] === value[JSON_TEXT])
     return leafOf(...old.filter(each => isStamped(each) || each[ACTOR] === ''))
   const timeMs = shown?.[TIME] ?? 0

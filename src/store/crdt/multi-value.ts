@@ -6,10 +6,9 @@
  * elements that remain after a merge are exactly the concurrent values. The register says which of
  * them to show first, and lets a page that declares a plain register use the same field.
  *
- * An element is the value wrapped in an array, so that no plain set reads it.
- * Such an element is a *candidate*. Its node's name is `+` and the JSON of `[value]`, as in
- * `+[42]`. Its dot is the tuple `[actor, counter, wallTimeMs, writer as JSON]`, with the writer 0
- * if unknown.
+ * Each element of that set is called a *candidate*. It is the value wrapped in an array, so that no
+ * plain set reads it. Its node's name is `+` and the JSON of `[value]`, as in `+[42]`. Its dot is
+ * the tuple `[actor, counter, wallTimeMs, writer as JSON]`, with the writer 0 if unknown.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type {

@@ -69,7 +69,8 @@ export interface Rebase {
 /**
  * Returns `onto` with the change applied. Returns `undefined` if the change makes sense only with
  * counts of others that `onto` lacks (`isOverdrawn`), or if applying it would take the app's
- * `upgrade` function, which is not available here.
+ * `upgrade` function, which is not available here. It also does so if data would be converted twice
+ * (`hasUnknownUpgrade`).
  */
 export function rebasedStore(rebase: Rebase, onto: DotStore | undefined): DotStore | undefined {
   const { written } = rebase
@@ -117,11 +118,14 @@ function withChange(rebase: Rebase, onto: DotStore): DotStore | undefined {
       if (isField(name)) return visit(theirChild, mergedChild, path)
       if (isLeaf(name))
         return leafAfter(rebase, onto, { name, path, theirs: theirChild, merged: mergedChild })
-      // The annotation that an upgrade's element was removed goes with that removal.
+      // A metadata node `!NAME` records that the element or key `NAME` was removed after an
+      // upgrade. It is taken from the merge only if the device has changed `NAME`.
       if (name.startsWith('!'))
         return rebase.change.leaves.has(pathTo(parent, name.slice(1))) ? mergedChild : theirChild
       if (name === WRITERS_NODE) return mergedChild
-      // Any other annotation stays theirs, except that the device's own attempts join their attempts.
+      // Any other metadata stays as the server has it. The exception is the list of recent
+      // *attempts*, by which a retried edit counts once (`attempts.ts`). It also gets the attempts
+      // of this device.
       const isTheirsOrOwn = (annotation: Dotted): boolean =>
         hasDot(theirChild, annotation) || isActorOf(device, actorOfAttempt(annotation))
       return name === ATTEMPTS_NODE

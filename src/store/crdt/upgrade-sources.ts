@@ -4,12 +4,14 @@
  *
  * Ben's tab does not have the new `upgrade`, so it cannot know which fields that function reads.
  * The newer app therefore lists those fields, the *sources*, in each entry (`withSources`), and the
- * old app refuses to change them (`mustKeepSources`). An entry that is no record is one source,
- * with the empty name. The newer app finds the sources by *trials*, which are calls of `upgrade`
- * whose results are thrown away.
+ * old app refuses to change them (`mustKeepSources`). If the entry's type has no fields, the whole
+ * entry is the only source, and has the empty name. The newer app finds the sources by *trials*,
+ * which are calls of `upgrade` whose results are thrown away.
  *
- * The annotation has a tuple (`dot-store.ts`) for each old version. `["1\n.euros", 1, 2, "0"]` says
- * that the upgrade from version 1 to 2 reads `euros`.
+ * The sources are stored in an *annotation*, a metadata node of the entry's CRDT state
+ * (`dot-store.ts`). It has one tuple for version 1, and one for the version just before the entry's
+ * own, if that is a later one. `["1\n.euros", 1, 2, "0"]` says that the upgrade from version 1 to 2
+ * reads `euros`. The last element is unused.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { DataType, Dotted } from '../api/data-types.ts'

@@ -102,8 +102,9 @@ export function upgraded<Value>(
 ): DotStore {
   const [earlier] = upgradesIn(stored)
   const upgraders = upgradersOf(stored)
-  // What a losing upgrade has left in an edited entry is written again, so that it belongs to this
-  // upgrade from now on.
+  // The store may still have values of an earlier upgrade that has lost (`withOneUpgrade` has the
+  // exceptions). They are cleared from `base`. Whatever `value` still needs of them is then written
+  // again under this upgrade's actors.
   const isLeftOver = (actor: string): boolean =>
     upgraders.has(actor) && earlier?.actors.includes(actor) !== true
   const cleared = (node: DotNode): DotNode =>
@@ -297,6 +298,9 @@ function withoutOverdraft(
   const [actor, json] = list(parsed(countSeen), 2).map(string) as [string, string]
   const isWinner = (each: string): boolean => winner.actors.includes(each)
   const isRival = (each: string): boolean => upgradesTo(winner.to, upgrades, each)
+  // `actor` wrote the count that the amount was taken from. That count replaces the winner's if it
+  // is from a losing upgrade to the same version, if the counter still has a count of an upgrade to
+  // that version, and if the winner's count is less than the amount taken.
   const isTooLow =
     !isWinner(actor) &&
     isRival(actor) &&
@@ -414,7 +418,11 @@ function actorOf(from: number, additions: readonly unknown[]): string {
   return hashOf(JSON.stringify([from, additions])).slice(0, 16)
 }
 
-/** The values of each actor, each inside pairs that spell its path. */
+/**
+ * Collects the tree's values by actor. Each value is nested in one pair for each node on its path,
+ * as in `['.stock', ['#', value]]`. Its actor is replaced by `'upgrade'`, so that a hash of these
+ * values does not depend on the actor.
+ */
 function additionsIn(root: DotNode): ReadonlyMap<string, readonly unknown[]> {
   const additions = new Map<string, unknown[]>()
   const collect = ({ values, children }: DotNode, path: readonly string[]): void => {

@@ -8,8 +8,9 @@ import type { Writer } from '../../crdt/actors.ts'
 import type { Format } from './formats.ts'
 
 /**
- * The edits that have passed validation, each known by its `Writer`. `isPut` says in which form the
- * edit has passed, because a put that `check` refuses is tried again as an update (see below).
+ * The edits that have passed validation, each known by its `Writer`. A put that `check` refuses is
+ * tried again as an update (see below). `isPut` says which of the two forms has passed, so that the
+ * edit takes the same form when it is computed again.
  *
  * A put is computed twice. The device stores the first result as a *draft* while it waits for the
  * owners, and then computes the put again on top of that draft. Only the first result is validated.

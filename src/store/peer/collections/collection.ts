@@ -158,7 +158,10 @@ export class Collections {
     return this.writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
-  /** The options with which this tab has opened a list, or else its collection. */
+  /**
+   * The options with which this tab has opened a list. For a scope that it has not opened lately,
+   * they are the options of the scope's collection.
+   */
   definitionOf(list: string): Definition | undefined {
     const found = this.#definitions.get(list) ?? this.#definitions.get(collectionOf({ list }) ?? '')
     return found as Definition | undefined
@@ -243,6 +246,7 @@ export class Collections {
     const formats = this.#dataTypeFormats(list, definition)
     this.#definitions.set(list, definition)
     return {
+      // The argument `true` says that the entries are of a data type.
       ...collectionReads(this.#dependencies, list, formats, true),
       ...(isEncrypted(definition.of) && { isEncrypted: true }),
       type,
@@ -473,6 +477,8 @@ export class Collections {
       return {
         existed: false,
         durable: true,
+        // If a value has arrived meanwhile, the caller has not seen it. She then gets a context
+        // that no write accepts.
         context: values.length === 0 ? context : withheldContext
       }
     }
@@ -497,7 +503,7 @@ export class Collections {
         options
       )
     this.writings.set(update, { list, options: definition, formats, ...(encode && { encode }) })
-    // It answers `undefined` only if the change does.
+    // The cast is safe, because `update` resolves to `undefined` only if `change` returns that.
     return update as Collection<Value>['update']
   }
 

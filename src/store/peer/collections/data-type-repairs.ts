@@ -11,7 +11,8 @@
  * - A stray that its home contains is deleted.
  * - If a stray has an edit of a field that the home's type lacks, the entry moves back to that
  *   stray.
- * - Under access rules, a stray of a second move becomes the home, if only it has been edited.
+ * - Under access rules, if two moves have taken the entry to different keys, and only the stray has
+ *   been edited since, the stray becomes the home.
  * - An entry that has moved onto another entry's id moves back to its source.
  *
  * A repair supersedes only the siblings that it has read. It deletes a stray only once the owners
@@ -116,7 +117,12 @@ export class DataTypeRepairs {
     return [{ site, replaces: contained, movesTo: home.site.path }]
   }
 
-  /** Another writer's edit stays within its collection, because others may have other readers. */
+  /**
+   * True if this device may merge the stray's `edit` into the home. Under access rules
+   * (`repair-rights.ts`), it may forward its own edits. It may forward another writer's edit only
+   * if that was stored before the move, and only within one collection, because another collection
+   * may have other readers.
+   */
   #mayForward(edit: SiblingInfo, site: TypedSite, home: Replica): boolean {
     const rights = this.#rights
     if (rights.areUnlimited) return true
@@ -205,7 +211,10 @@ export class DataTypeRepairs {
     return this.#arrive(moved, source, [], returned)
   }
 
-  /** Throws if the collection's check does not let this user delete the replica. */
+  /**
+   * True if this device may write both keys, and may forward all the replica's siblings. Throws if
+   * the collection's check does not let this user delete the replica.
+   */
   #mayMove({ site, siblings }: Replica, to: TypedSite): boolean {
     site.format.check?.(siblings)
     const mayForwardAll = siblings.every(each => this.#rights.isOwnEdit(site, each, []))
@@ -214,7 +223,8 @@ export class DataTypeRepairs {
 
   /**
    * Writes `store` as a new move, and deletes `moved`, in one batch whose delete waits for its put.
-   * Others have written `to`, so a later repair could not be sure that this move is its own.
+   * The delete is not left to a later repair. Under access rules, a device takes a move for its own
+   * only if nobody else has written the destination, and others have written `to`.
    */
   #arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): Repair {
     const { editor, engineLink } = this.#dependencies
@@ -274,9 +284,12 @@ function movesTo(home: Replica, site: TypedSite): readonly KnownMove[] {
 }
 
 /**
- * True if `copy` is the same entry as `moved`. Their states usually show a common write, but stamps
- * forget. If Ada has renamed the entry in five visits after her move, its lineage still names a run
- * that Ben's copy has. If she did so before her move, its tombstone names a write that he had read.
+ * True if `copy` is the same entry as `moved`. Their states usually show a common write. But a
+ * register's *stamp* remembers only the last few *runs*, each a series of writes by one page
+ * (`crdt/stamps.ts`). So if Ada renames the entry in five visits, her state may have no run in
+ * common with Ben's copy. If she did that after her move, the entry's *lineage*, which each move
+ * records, still names a run that his copy has. If she did it before her move, the move's tombstone
+ * names a write that he had read.
  */
 function isCopyOf(moved: Replica, copy: Replica): boolean {
   if (areOneEntry([copy.store, moved.store])) return true

@@ -105,7 +105,8 @@ function encryptedFormat<Value>(
   key: readonly string[]
 ): Format<Value> {
   // Each invite link of a group has a cluster of its own, and all of them must open the same
-  // values.
+  // values. So a value is bound to the cluster of the group's first link, `firstCluster`, which is
+  // empty if that is the cluster in use.
   const entryPath = [options?.firstCluster || peer.cluster, ...key]
   const sealed = (bytes: Uint8Array, salt = random.bytes(nonceBytes)): Uint8Array =>
     seal(keyring[0], entryPath, bytes, salt)
@@ -177,8 +178,8 @@ function encryptedFormat<Value>(
 }
 
 /**
- * The nonce is a keyed hash of the salt and all else. So a repeated salt repeats a nonce only for
- * the very same message.
+ * The nonce is a keyed hash of the salt, the associated data and the plaintext. So a repeated salt
+ * repeats a nonce only for the very same message.
  */
 export function seal(
   { id, forValues, forNonces }: DerivedKey,

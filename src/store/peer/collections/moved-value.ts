@@ -42,7 +42,10 @@ export interface Departure {
   readonly value: unknown
   /** The CRDT state before that change. A codec has none. */
   readonly store: DotStore | undefined
-  /** False if the readers of one place must not learn of the other. */
+  /**
+   * True if the move leaves a *forwarding address* at its source, which says where the entry has
+   * gone. It leaves none if the readers of one place must not learn of the other.
+   */
   readonly leavesAddress: boolean
   /** True if the caller has given a change. */
   readonly hasChange: boolean
@@ -116,11 +119,15 @@ function ofDataType(
   const namesSource =
     leavesAddress && (collectionOf(from) === collectionOf(to) || from.id === to.id)
   // Ada may clear a note as she hands a job to another team, and Ben's concurrent edit of that note
-  // must not arrive there. So such a move does not name its tombstone, and no edit follows it.
+  // must not arrive there. A moved entry normally lists its moves by the request ids of their
+  // tombstones, and under access rules an edit follows only a move that is listed so. A *barrier*
+  // is a move that lists neither its own tombstone nor the earlier moves, so that no edit follows
+  // it.
   const isBarrier = !leavesAddress && (hasChange || collectionOf(from) !== collectionOf(to))
   const write: Format<unknown>['write'] = (occupants, given, writer) => {
     const occupant = format.store?.(occupants)
-    // Two moves have left two copies of one entry, and Ada joins them by a third.
+    // Ada and Ben have moved one entry to different places, so there are two copies of it. If Ada
+    // then moves her copy onto his, the occupant is the same entry, and the two are merged.
     const isOtherCopy = (other: DotStore): boolean =>
       originOf(source, paths.from) === originOf(other, paths.to) && areOneEntry([source, other])
     if (occupant !== undefined && !areReplicas(source, occupant, route) && !isOtherCopy(occupant))
@@ -181,7 +188,10 @@ export function storeFor(store: DotStore, from: TypedList, to: TypedList): DotSt
   return converted(store, plain(fromType), plain(toType), isNewer ? store.version : toVersion)
 }
 
-/** The id of a move that names its mover, but no tombstone. */
+/**
+ * The id of a move that no edit is to follow. A move's id is normally the request id of its
+ * tombstone. This one matches no tombstone, but still says which device has made the move.
+ */
 export const unfollowedMoveId = (replicaId: string, wallMs: number): string =>
   `${replicaId}@${Math.floor(wallMs)}`
 

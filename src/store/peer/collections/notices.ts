@@ -3,7 +3,7 @@ import type { EngineLink } from '../service/engine-link.ts'
 
 export class Notices {
   readonly #engineLink: Pick<EngineLink, 'events' | 'options'>
-  /** For each collection, the highest version that a listener has been told. */
+  /** For each collection, the highest schema version that `collection:newer` has reported. */
   readonly #reportedVersions = new Map<string, number>()
   #hasReportedDrop = false
 

@@ -101,6 +101,7 @@ export class OutlinedEntry {
     const format = this.#format
     const value = jsonCopy(given)
     const name = plain(this.#options.of).needsDots ? request : undefined
+    // The argument `false` makes this an update, which writes only what differs from `base`.
     const edited = (base: Siblings, actors: Actors): SiblingInfo =>
       siblingOf(format.write(base, value, actors.writer([list, this.#id], Date.now(), false, name)))
     // The state that the client knows after this put.
@@ -155,7 +156,8 @@ export class OutlinedEntry {
 }
 
 function newActors(peer: Peer): Actors {
-  // The peer may have refused writes, which cannot be seen from here.
+  // The peer's outbox may hold a write that the owners have refused, and whose actor must not be
+  // retired before a retry. That cannot be seen from here, so `hasRefused` assumes that it does.
   const device = { peerId: peer.peerId, hasRefused: true }
   const retiresLate = isFullyReplicated(peer.ring())
   return new Actors(device, { bytes: realEnvironment.randomBytes }, { retiresLate })

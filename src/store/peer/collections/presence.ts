@@ -5,8 +5,9 @@
  * This tab's own visitor is shown at once, and the others as the running peer reports them
  * (`../service/visit.ts`). How rooms work between peers is in `dynamo/protocol/presence/`.
  *
- * The running peer, which may be in another tab, calls back with two kinds of questions: a long
- * poll for this visitor's state `after` a version, and an update of the other visitors.
+ * The running peer, which may be in another tab, calls back with two kinds of messages
+ * (`VisitQuestion`). One is a long poll, which asks for this visitor's state `after` a version. The
+ * other reports changes of the other visitors, and needs no answer.
  */
 import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -44,7 +45,7 @@ interface VisitDependencies {
   readonly peer: Pick<Peer, 'peerId' | 'stopped'>
   readonly clock: Clock
   readonly random: { bytes(count: number): Uint8Array }
-  /** Makes the call `visit`. */
+  /** Enters the room at the running peer, which calls `back` until the visit ends. */
   call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
 }
 

@@ -21,9 +21,9 @@ export interface ResolveOptions<Field> extends UpdateOptions {
 }
 
 /**
- * Ends conflicts that an entry was read with. With `value`, their field gets that value. Without it
- * they are dismissed, and may be of several fields. A value that has arrived since that read stays
- * as a conflict. The call is an `update`, and works offline like one.
+ * Ends the conflicts that a read of the entry has reported. With `value`, their field gets that
+ * value. Without it they are dismissed, and may be of several fields. A value that has arrived
+ * since that read stays as a conflict. The call is an `update`, and works offline like one.
  *
  * It writes nothing and answers `undefined` if the entry or the field's key has been deleted. It
  * fails with `ERR_OPTIONS` if `value` is given for conflicts of several fields, or of none.

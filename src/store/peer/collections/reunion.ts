@@ -52,7 +52,10 @@ export class Reunion {
     this.#dependencies = dependencies
   }
 
-  /** Repairs the entries at these keys. Never rejects. */
+  /**
+   * Repairs the entries at these keys. It never rejects: the outcome is `'unknown'` if the owners
+   * could not be asked, and `'refused'` if further writes are of no use for now.
+   */
   async run(start: readonly EntryPath[]): Promise<Outcome> {
     const dependencies = this.#dependencies
     if (dependencies.engineLink.options.isReadOnly) return 'refused'
@@ -104,7 +107,9 @@ export class Reunion {
     const [list, id] = path
     const key = keyBytes(entryKey(list, id))
     const mayWrite = await engineLink.call('mayWrite', {}, key)
-    // A sibling that has gone since the first read is missing here, and so is not forwarded.
+    // The key is read a second time, for its siblings as the owners store them (`stored`), and for
+    // the dots of this device's own writes. A sibling that has gone between the two reads is
+    // missing from `stored`, so under access rules it is not forwarded.
     const request = checkRequestOptions(engineLink.options, 'get', undefined)
     const { stored = [], ownDots = [] } = hasValue(siblings)
       ? await engineLink.call('siblings', {}, key, request)

@@ -275,6 +275,8 @@ export class EditBasis {
     key: Uint8Array,
     request: CheckedRequestOptions
   ): Promise<readonly SiblingInfo[] | undefined> {
+    // `isRead` is true if the edit goes through the outbox, and its view is too stale to skip the
+    // read of the owners.
     const isRead = this.#outbox.takes(key, request) && !this.#isFresh(key, request)
     if (!isRead || request.named.includes('r')) return undefined
     // The read of the owners meets the same fault, and reports it.
@@ -296,8 +298,10 @@ export class EditBasis {
   }
 
   /**
-   * Puts a write into the outbox before its `calls` have run. They then run as retries of that
-   * write. If the write cannot be stored, those calls report the error.
+   * Saves the edits of a page that is about to end, and may be gone before its pending `calls` can
+   * ask it for the new value. The page has computed their result itself, as `write`, which enters
+   * the outbox at once. When the calls do run, they count as retries of that write. If the write
+   * cannot be stored, those calls report the error.
    */
   enter(write: Write, calls: readonly TabCall[]): void {
     const isKnown = this.#outbox.entries
@@ -377,8 +381,8 @@ export class EditBasis {
     const needsNoRead = waitPolicy === 'never' || this.#isFresh(key, request)
     const answer =
       connectivity.isReaching && !needsNoRead ? await this.#askOwners(key, request) : undefined
-    // A put needs no earlier value, so it must not fail because the owners are too busy for a read,
-    // or their value is late.
+    // The owners may be too busy for the read, or their value may be late. Only the policy `always`
+    // passes that failure on. Any other write, such as a put, goes on with the local view.
     const hasNoValue = answer?.status === 'overloaded' || answer?.status === 'unfinished'
     if (answer !== undefined && (!hasNoValue || waitPolicy === 'always')) return answer
     const reading = await this.#readView(key, request)
@@ -408,8 +412,9 @@ export class EditBasis {
   }
 
   /**
-   * Reads from the owners. Returns `undefined` as soon as the link turns out to be silent, or the
-   * view becomes current, where a plain read would wait on.
+   * Reads from the owners. Unlike a plain read, this stops waiting as soon as the device turns out
+   * to be offline, or the view becomes current. It then returns `undefined`, and the caller takes
+   * the view.
    */
   async #askOwners(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading | undefined> {
     const { connectivity } = this.#run

@@ -52,7 +52,7 @@ export interface PutOrigin extends WriteOrigin, Provenance {
    * as the same write.
    */
   readonly isUpdate?: boolean
-  /** The id for a request that has none and is no retry. */
+  /** The request id to use, in place of a new one, if the call's options have no `requestId`. */
   readonly firstId?: RequestId
   /** Called if the write has entered the outbox, so that the next write of its key can begin. */
   readonly entered?: () => void
@@ -254,8 +254,9 @@ export class Writes {
   ): Promise<DeleteResult> {
     const found = resultOf(this.#run, key, current)
     const { record, status, from } = current
-    // The values that the caller read existed. They are gone only if the replies cover its whole
-    // context and have no value.
+    // A caller with a context has read something, which this read may have missed. So an empty
+    // result proves that it is gone only if the owners have answered, and their record covers the
+    // caller's whole context.
     const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
