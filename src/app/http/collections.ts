@@ -142,7 +142,7 @@ async function mustKnowExpiry(
 ): Promise<void> {
   const { expiresAt, timeoutMs } = target.options
   if (expiresAt !== undefined) return
-  // If the entry cannot be read now, the write itself says what that means.
+  // A failed read is ignored here. The write that follows decides whether the request fails.
   const read = await withReadPermit(() => peer.get(key, { timeoutMs }).catch(() => undefined))
   mustNameExpiry(undefined, read?.siblings ?? [], 0)
   if (!read?.values.length) mustNameExpiryOfUndo(undefined, expiryWhenRead)
@@ -188,7 +188,8 @@ export async function patchConflicts(call: Call): Promise<Reply> {
 
 function resolutionIn(body: unknown): { conflicts: readonly Conflict[]; value: unknown } {
   const { conflicts, value, ...others } = Object(body) as Record<string, unknown>
-  // A misspelt `value` would dismiss the very value that the client has chosen.
+  // Unknown fields are refused. Without a `value` the conflicts are dismissed, so a client who has
+  // misspelt that name would lose the very value that she has chosen.
   const hasOthers = kindOf(body) !== 'an object' || Object.keys(others).length > 0
   if (!hasOthers && Array.isArray(conflicts) && conflicts.length > 0) return { conflicts, value }
   throw new StoreError(
@@ -240,7 +241,7 @@ export function followEntries(call: Call): Reply {
  */
 function storedWeightOf({ peer, withReadPermit, target }: Call, key: Uint8Array): Promise<number> {
   return withReadPermit(async () => {
-    // If the entry cannot be read now, the write itself says what that means.
+    // A failed read is ignored here. The write that follows decides whether the request fails.
     const read = await peer.get(key, { timeoutMs: target.options.timeoutMs }).catch(() => undefined)
     return decodableWeightOf(read?.siblings ?? [])
   })

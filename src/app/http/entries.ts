@@ -22,7 +22,7 @@ import { decodableWeightOf } from './weights.ts'
 
 /** A value leaves 32 KiB of its row free, for the entry's id and an error. */
 const valueBytesMax = rowBytesMax - 32 * 1024
-/** A value lies this deep in `conflicts`, as in `title[0].shown.value`. */
+/** The levels of nesting that `conflicts` adds around a value, as in `title[0].shown.value`. */
 const conflictLevels = 4
 
 export interface ShownEntry {
@@ -105,7 +105,9 @@ export function plainError(error: StoreError): object {
 }
 
 /**
- * Like `JSON.stringify`, but it throws for what that would change, and stops early at its limits.
+ * Encodes a value as JSON. It throws for a Map, a Set or a number that is not finite, which
+ * `JSON.stringify` would silently change. It also throws as soon as the value proves too large or
+ * too deep.
  */
 function valueJson(value: unknown, bytesMax = valueBytesMax, depthMax = jsonDepthMax): Uint8Array {
   const ancestors: unknown[] = []

@@ -74,7 +74,9 @@ const BY_CLASS: { readonly [Class in ErrorClass]?: number } = {
   QuotaError: 507
 }
 
-/** The peer's own messages for these codes name parts of its JavaScript interface. */
+/**
+ * These replace the peer's own messages, whose advice is for callers of its JavaScript interface.
+ */
 const MESSAGES: { readonly [Code in ErrorCode]?: string } = {
   ERR_CONTEXT_REQUIRED:
     'A delete needs the header Dynamesh-Context of a read. ' +

@@ -43,13 +43,14 @@ export class FeedEvents {
   readonly #listing: Listing
   readonly #ended: AbortSignal
   #pages: AsyncIterator<ListChanges>
-  /** The cursor of the last page that is sent whole. */
+  /** Where the feed resumes: after the last page whose events have all been made. */
   #cursor: string
   /** True once the client has caught up, so that the next read waits for a new change. */
   #isCurrent = false
   /**
    * True if the stream must reserve `reservedBytes` before it reads the next page. That begins when
-   * a stream that is behind meets a large page, and ends when the stream has caught up.
+   * a page is dropped, or when a stream that is behind meets a large page. It ends when the stream
+   * has caught up.
    */
   #reservesMemory = false
   /** A page that needs a further event. */

@@ -88,8 +88,8 @@ export function followList(call: Call): Reply {
 }
 
 /**
- * The answer 404. It has a context too, with which a write replaces the tombstone that may be
- * there.
+ * The 404 for a key without a value. It has a context too, so that the client's next write
+ * supersedes the key's tombstone, if there is one.
  */
 export function notFoundReply({ failure }: Call, context: Uint8Array): Reply {
   const { status, error } = failure(notFound())

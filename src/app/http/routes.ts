@@ -58,8 +58,8 @@ export const routes: Readonly<Record<string, Operations>> = {
 }
 
 /**
- * Turns each `{name}` into a named group. The name at the end of a path takes all the rest, slashes
- * included.
+ * A regular expression for each route, with a named capture for each `{name}`. A `{name}` at the
+ * end of a route matches the whole rest of the path, slashes included.
  */
 const patterns = Object.entries(routes).map(([path, operations]) => ({
   pattern: new RegExp(

@@ -46,7 +46,7 @@ export class Rows {
     return this.#bytes
   }
 
-  /** False if the row does not fit. The first always does. */
+  /** Adds a row, or returns false if it does not fit. The first row is added whatever its size. */
   add({ shown, unreadable }: Row): boolean {
     const bytes =
       (shown === undefined ? 0 : shown.length + 1) +

@@ -36,7 +36,8 @@ export function mustBePlainWrite({ headers, method }: Request): void {
       'ERR_USAGE',
       `Writes take no condition such as ${condition}, so nothing was written. ${advice}`
     )
-  // RFC 9110, section 14.5. The part would replace the whole value.
+  // A body with this header is only a part of the value, and would replace all of it (RFC 9110,
+  // section 14.5).
   if (headers.has('content-range'))
     throw new StoreError(
       'ERR_USAGE',

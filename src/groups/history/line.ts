@@ -49,8 +49,9 @@ function valuesOf(
   // changed field, but restoring it would overwrite every field.
   if (type === 'edited' && fields.length === 0 && fieldsOf(before) && fieldsOf(after))
     return undefined
-  // The record is of an older version of the app. An edit's record has only the changed fields, but
-  // the option `upgrade` needs a whole value, and may have changed what a field means.
+  // If an older version of the app has made the record, the option `upgrade` may have changed what
+  // its fields mean. The values cannot be converted, because `upgrade` needs a whole value, and an
+  // edit's record has only the changed fields.
   if (version < list.version && list.options.upgrade !== undefined) return undefined
   try {
     const fit = (value: unknown): unknown => fitted(list.type, fields, value)

@@ -94,7 +94,7 @@ function withEarlierFields(
   // value with fixed fields loses none.
   const isKept = (field: string): boolean => hasFixedFields(type) || !fields.includes(field)
   const kept = [...(fieldsOf(present) ?? [])].filter(([field]) => isKept(field))
-  // A line without fields has the whole value, such as a text.
+  // If the value has no fields, as a text has none, `before` is the whole earlier value.
   const earlier = fields.length === 0 ? before : { ...Object.fromEntries(kept), ...before }
   if (isSameValue(earlier, present)) throw new NothingToRestore()
   const value = validated(options.schema, earlier, () => present, type)

@@ -1,7 +1,11 @@
 /**
  * Restores an entry's conflicts from an export or a backup, which list each losing value with its
- * writer and its time. Each such value gets a stamp with a new run (`stamps.ts`), which no stored
- * value can have replaced. So a merge keeps it beside the value that is shown.
+ * writer and its time.
+ *
+ * A register's value has a *stamp*, a small version vector that says which values it has replaced
+ * (`stamps.ts`). The replica ids in that vector are called *runs*. Each restored *loser* gets a
+ * new, random run, which no stored stamp names. So no stored value has replaced the loser, and a
+ * merge keeps it beside the value that is shown.
  */
 import type { Random } from '../../dynamo/ports/random.ts'
 import type { Conflict } from '../api/conflicts.ts'

@@ -45,7 +45,10 @@ export function newIssueOf(rules: Rules, value: unknown, after: Validated): Issu
   return addedIssue(rules, before, after) ?? maskedIssue(rules, before, after)
 }
 
-/** The first issue of `after` that is not excused as a part or a rule that was broken before. */
+/**
+ * Returns the first issue of `after` that the write has added. An issue is *excused* if it is about
+ * an invalid part, or a broken refinement, that the write has not touched.
+ */
 function addedIssue(rules: Rules, before: Validated, after: Validated): Issue | undefined {
   const untouched = untouchedPaths(before, after)
   const suspects = after.issues.filter(issue => !untouched.has(pathKeyOf(issue)))
@@ -102,7 +105,8 @@ function isOldRefinement(rules: Rules, issue: Issue, before: Validated, after: V
   const isFixedBy = (field: string, part: unknown): boolean => {
     const trial = validatedTrial(rules, withPart([...path, field], after.value, part))
     if (trial === undefined) return false
-    // With a new issue, the validator may merely have skipped the rule.
+    // If the substitute causes an issue of its own, the validator may have skipped the rule. Such a
+    // trial does not show that the rule is satisfied.
     const hasNewIssue = trial.issues.some(each => !badPaths.has(pathKeyOf(each)))
     return countIn(trial) < countIn(after) && !hasNewIssue
   }

@@ -55,8 +55,9 @@ export function aligned(
     original: DotNode,
     siblingNodes: readonly DotNode[]
   ): DotNode => {
-    // Gives a count of the originals as the current value has it: not at all if the value lacks its
-    // actor, and otherwise the older of the two. An upgrader's count stays if the merge has it.
+    // Decides what becomes of one count of the originals. If the current value has no count of the
+    // same actor, the count is dropped. Otherwise the older of the two counts is used. An
+    // upgrader's count is not compared, and stays only if the merged original has it.
     const alignCount = (count: Dotted): readonly Dotted[] => {
       const [actor, counter] = count
       if (upgraders.has(actor)) return original.values.includes(count) ? [count] : []
@@ -117,8 +118,9 @@ export function aligned(
 }
 
 /**
- * Aligns a register. A value of the original that is later than all values of the current register
- * cannot be one that the current register has kept or replaced, so it is dropped.
+ * Aligns a register. The original keeps only the values that the current register may have kept or
+ * replaced. A replacement is never dated before the value that it replaces. So a value that is
+ * later than all current values is dropped.
  */
 function alignRegister(current: DotNode, original: DotNode): DotNode {
   const isNotLater = (value: Dotted): boolean =>

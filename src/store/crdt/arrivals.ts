@@ -48,7 +48,10 @@ export interface Arrival {
   readonly timeMs: number
   /** A hash of the key from which the entry has first moved. */
   readonly origin: string
-  /** The key that it has come from, if its readers may know that. */
+  /**
+   * The key that the entry has come from. It is left out if readers of the destination must not
+   * learn that key, as when they are of another team.
+   */
   readonly from: EntryPath | undefined
   /**
    * A hash for each field that the entry's moves have left out, because the destination's type
@@ -67,14 +70,21 @@ export interface Lineage {
    * is normally the request id of the move's tombstone.
    */
   readonly moves: readonly string[]
-  /** Runs of the registers' values at the time of those moves, which stamps forget (`stamps.ts`). */
+  /**
+   * Ids of some writes that the entry's registers had at those moves, called *runs* (`stamps.ts`).
+   * A leftover copy is recognised by a run that it shares with the moved entry. The registers
+   * forget old runs as they are edited, so the lineage keeps these.
+   */
   readonly runs: readonly string[]
 }
 
 interface Move {
   /** What this move adds to the lineage. */
   readonly lineage: Lineage
-  /** True if no edit that has missed an earlier move may follow beyond this one. */
+  /**
+   * True to drop the earlier moves from the lineage, so that an edit which has missed one of them
+   * is not forwarded to this move's destination.
+   */
   readonly isBarrier?: boolean
   readonly from: EntryPath
   readonly to: EntryPath

@@ -211,8 +211,8 @@ export function counter(): DataType<number> {
  * and fills it with 5, the counter would show -3. So her edit notes that she took 8 from a count of
  * 10, and the merge then keeps the 10 (`withoutOverdraft` in `upgrades.ts`).
  *
- * The note has the most that any writer has taken. That amount is stored in the place of its time,
- * because every merge keeps the note with the highest time.
+ * Of concurrent notes, the one with the largest amount must survive. Every merge keeps the note
+ * with the highest time, so the amount is stored in the tuple's time field.
  */
 function annotationOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
   const { values } = childOf(node, COUNTER_NODE)

@@ -87,8 +87,8 @@ export function withChildren(
     if (isEmpty(child)) children.delete(name)
     else children.set(name, child)
   }
-  // A new name has gone to the end. Sorting is what takes the time, in a large map and in each node
-  // that is read.
+  // Children are kept sorted by name, but `set` appends a new name at the end. Sorting is costly,
+  // so it is skipped if the names are still in order.
   const names = [...children.keys()]
   const isInOrder = names.every((name, index) => index === 0 || name > (names[index - 1] as string))
   return {
@@ -177,7 +177,7 @@ export function textOfStore({ version, seen, root }: DotStore): string {
   return JSON.stringify([version, [...seen].sort(([a], [b]) => compare(a, b)), storedTree(root)])
 }
 
-/** The tree of a store as it is stored, with its stamps in their short spelling. */
+/** The tree of a store as it is stored, with its stamps compressed (`compact-stamps.ts`). */
 export function storedTree(root: DotNode): PlainNode {
   const plain = plainOf(root)
   compactStamps(plain)

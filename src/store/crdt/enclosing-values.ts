@@ -36,7 +36,7 @@ export interface Cursor {
   enclosing(): readonly EnclosingValue[]
 }
 
-/** A shorter text is its own digest, which saves most reads the hashing. */
+/** A JSON text of up to this length is its own digest, which saves most reads the hashing. */
 const unhashedLengthMax = 64
 
 export function cursorAt(

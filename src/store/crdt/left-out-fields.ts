@@ -91,9 +91,9 @@ function missingWrites(name: string, node: DotNode, kept: DotNode): readonly unk
 }
 
 /**
- * Adds to `store` the fields of `other` that its `type` lacks, before the two are merged. The version
- * vector of Ada's archived expense covers the edits of the amount that she has left out. A merge
- * would take that for their removal.
+ * Adds to `store` the fields of `other` that its `type` lacks, before the two are merged. The
+ * version vector of Ada's archived expense covers the edits of the amount that she has left out. A
+ * merge takes an edit that a store covers but lacks for removed, and so would drop the amount.
  */
 export function withFieldsOf(store: DotStore, type: Type, other: DotStore): DotStore {
   return { ...store, root: completed(store.root, type, other.root) }

@@ -6,8 +6,8 @@
  * So an upgraded entry keeps its *original*, which is its state in the old version, in an
  * *annotation* (a metadata node of its CRDT, the *store*). Each merge adds late edits to that
  * original. The stored upgrade is then *outdated*, and a reader who has the application's `upgrade`
- * makes it again. The new upgrade wins over the others, and later edits stay on top of it
- * (`upgrades.ts`).
+ * makes it again. The new upgrade wins over the outdated ones, and edits of the upgraded entry stay
+ * on top of it (`upgrades.ts`).
  *
  * A sibling's original may be unknown, as when it was too large to keep. Then the merge has no
  * original either, and the upgrade cannot be made again. Of the stored upgrades, the one to the
@@ -100,7 +100,8 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
  *
  * That is safe only if `upgrade` is deterministic. If it makes random ids, a second run would
  * change ids that people have relied on since, or add the same element again under a new id. So the
- * function is also run on an original whose result is known. If it gives another result, the stored
+ * function is tested on an original whose result is known: that of a store whose upgrade is up to
+ * date, or else the one that it has just upgraded. If the test gives another result, the stored
  * upgrade stays, and the original is dropped. If no upgrade is stored yet, the new one is used in
  * any case.
  */

@@ -90,9 +90,9 @@ export function annotationOfRemovals(removals: ReadonlyMap<string, number>): Dot
  * key back with the actor's old count, and a later count of the same actor would replace that one
  * instead of adding to it.
  *
- * The trace is the sum, over all entries in these trees, of the counter of the actor's last edit
- * there, also if that edit is only recorded as removed inside the entry. So only the removal of a
- * key makes the trace smaller.
+ * Each entry in these trees adds the counter of the actor's last edit in that entry to the trace.
+ * An edit that was removed inside the entry still counts, because the entry's annotation has its
+ * counter. So only the removal of a key makes the trace smaller.
  */
 export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
   const lastEdits = new Map<string, number>()

@@ -125,6 +125,9 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
       JSON.stringify(sumOf(old))
     ])
   }
+  // A map's entry records, for each actor, its last edit that was removed inside the entry
+  // (`removals.ts`). The items of retired actors become one under the device's name, which has the
+  // start time of the newest of them.
   const shortened = (annotation: DotNode): DotNode => {
     const removals = removalsOf(annotation)
     for (const actor of [...removals.keys()].filter(each => isRetired(each, until))) {
@@ -149,9 +152,9 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
  * Drops the device's idle names from `seen`, except for those that became idle last. A merge needs
  * none of them, because the time under the device's own name covers all its retired actors.
  *
- * A few stay because release 0.10.0 keeps them, and peers of both releases must make the same bytes
- * of the same merge. That release keeps them for pages of 0.1.0, which know nothing of retirement,
- * and count an actor's edits as seen only if `seen` lists that actor.
+ * A few idle names stay all the same, because release 0.10.0 keeps them, and peers of both releases
+ * must make the same bytes of the same merge. That release keeps them for pages of 0.1.0, which
+ * know nothing of retirement, and count an actor's edits as seen only if `seen` lists that actor.
  */
 function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = store.seen.get(device)

@@ -62,7 +62,7 @@ export function withoutSnapshots(entry: DotNode): DotNode {
     : entry
 }
 
-/** The values of both, each in its place. */
+/** The union of two trees: each node has the values that it has in either tree. */
 export function plus(node: DotNode, more: DotNode): DotNode {
   const children = [...more.children].map(
     ([name, child]) => [name, plus(childOf(node, name), child)] as const

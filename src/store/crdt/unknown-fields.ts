@@ -52,7 +52,10 @@ type Type = DataType<unknown>
 
 /** The cache of unknown fields, as the format of one entry uses it. */
 export interface EntryFields {
-  /** A read also gives the `value` that the application gets. */
+  /**
+   * Remembers the unknown fields of an entry that this page reads or deletes. For a read, `value`
+   * is what the application gets.
+   */
   track(store: DotStore, how: 'read' | 'delete', value?: unknown): void
   /** False if nothing is known that a new entry under this id could take. */
   mayCarry(): boolean
@@ -79,6 +82,7 @@ interface Source extends Part {
 }
 
 interface NewPart extends Part {
+  /** The entry that has the part. */
   readonly site: EntryContext
   readonly atMs: number
 }
@@ -158,7 +162,8 @@ export class UnknownFields {
         each =>
           each.place.path !== part.place.path && isRecent(each.atMs, nowMs) && mayMove(part, each)
       )
-    // Which of them equal the source shows only when they are read.
+    // The content of a target is not known here. The amendment compares it with the source when it
+    // is applied, and changes nothing if the two differ.
     for (const target of targets) target.site.amend(amendmentOf(source, target))
     for (const [inner, child] of partsIn(part, node)) this.#trackRemoved(inner, child, nowMs)
   }
@@ -281,6 +286,7 @@ interface Copying {
   readonly from: NodeAddress
   readonly to: NodeAddress
   readonly edit: Edit
+  /** Collects the counts of all copied counters, for the caller of the amendment. */
   readonly carried: Dotted[]
 }
 
@@ -354,8 +360,9 @@ function copied(copying: Copying): DotNode {
 }
 
 /**
- * Copies a register. The copy keeps its stamps and its time, so that a concurrent edit of the field
- * wins over an undo.
+ * Copies a register. The copy keeps its stamps, and its time unless that is before `earliestMs`. So
+ * if Ada puts a deleted entry back while Ben edits this field, his edit wins over her copy of the
+ * old value.
  */
 function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
   const [value, ...losers] = liveValues(childOf(old, REGISTER_NODE).values)

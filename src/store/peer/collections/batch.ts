@@ -119,7 +119,8 @@ async function collectAndWrite(
   const keys = batchKeys.map(({ key }) => key)
   const pending = keys.map(key => new PendingEdit(key))
   // Until `release`, no later edit of these keys builds on what the screen shows. `release(true)`
-  // first waits until the screen has the batch, and `release(false)` is for a failure.
+  // first waits until the screen has the batch, and `release(false)` does not wait. Only the first
+  // call counts, so the one in `finally` matters only after a failure.
   const release = edits.announce(pending)
   // The running peer calls `back` with the keys that it has read, a part at a time, and gets their
   // writes. `from` is the index of the part's first key.
@@ -130,8 +131,9 @@ async function collectAndWrite(
       return []
     }
     for (const [index, { siblings, plan }] of question.rounds.entries()) {
-      // All deletes are reported before any value is made. So an entry that the app moves by a put
-      // and a delete keeps its counts, even if the put comes first.
+      // All deletes of this part are reported before any of its values is made. An app may move an
+      // entry by a put and a delete. The put can then take over the per-actor counts of the deleted
+      // entry's counters, even if the app has called `put` first.
       batch.reportDeletesAt(question.from + index, siblings)
       pending[question.from + index]?.setRequest(plan.requestId)
     }
@@ -220,8 +222,10 @@ class CollectedBatch {
   }
 
   /**
-   * Tells the format of the key with this index which siblings the batch deletes. A delete that a
-   * further step follows resets the entry, so that step is no undo.
+   * Tells the format of the key with this index which siblings the batch deletes. The format
+   * remembers them, so that a later put of the same value can undo the delete. But if this batch
+   * deletes the entry and then writes it again, the app means to start afresh. `noteReset` then
+   * makes the format forget the deleted entry.
    */
   reportDeletesAt(index: number, siblings: Siblings): void {
     const { steps } = this.#keySteps[index] as KeySteps
@@ -394,7 +398,8 @@ class CollectedBatch {
         mustNameExpiry(expiresAtMs, round?.siblings ?? [], this.dependencies.editor.nowMs)
       mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(siblings, value))
       const bytes = bytesOf(siblings, value, round?.isKept)
-      // Written again, a value that the owners have would win over a concurrent delete.
+      // An update that leaves the owners' value as it is writes nothing. Such a write would bring
+      // the entry back if someone else had deleted it concurrently.
       const isStored =
         format.statesChanges === true &&
         siblings.some(sibling => sibling.value === bytes) &&
@@ -494,7 +499,8 @@ class CollectedBatch {
 
 /**
  * Returns a step that always writes `value`. It is made outside the caller's scope, so that its
- * closure keeps no other copy of the value alive.
+ * closure keeps no other copy of the value alive. `check` gets the siblings only with
+ * `checksSiblings`, because a put with a context has read none.
  */
 function constantStep(
   value: Uint8Array,
@@ -507,7 +513,11 @@ function constantStep(
   }
 }
 
-/** A put with a context reads no siblings. It replaces those that its context has `covered`. */
+/**
+ * Wraps the step of a put, so that it throws if the put replaces an expiring value and names no
+ * `expiresAt`. A put with a context reads no siblings, so `covered` has the siblings that its
+ * context covers.
+ */
 function withNamedExpiry(
   valueAfter: Step['valueAfter'],
   expiresAtMs: number | undefined,
@@ -515,8 +525,8 @@ function withNamedExpiry(
   editor: Editor
 ): Step['valueAfter'] {
   return (siblings, round) => {
-    // A put replaces the owners' siblings also if it is made to the device's copy, or if it follows
-    // a delete in its batch.
+    // The step may run on the device's outdated copy, or on no value because an earlier step has
+    // deleted it. What the write replaces is then still `round.siblings`, so their expiry counts.
     const isIndirect = siblings === round?.copy || !hasValue(siblings)
     const replaced = round !== undefined && isIndirect ? round.siblings : siblings
     mustNameExpiry(expiresAtMs, [...covered, ...replaced], editor.nowMs)

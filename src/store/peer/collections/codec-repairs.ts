@@ -65,14 +65,17 @@ function forwarded(
     .read(home.siblings)
     .values.some(each => equalBytes(codec.encode(each), bytes))
   // A forwarded edit is a new write. Where the last write wins, Ben's edit of Monday must not win
-  // over what Ada has written at the destination on Tuesday. The move itself is no such write.
+  // over what Ada has written at the destination on Tuesday. The move's own write at the
+  // destination must not count as such an edit, so only a write after `lastMoveTime` wins.
   const hasLost =
     options.merge === 'last-write-wins' &&
     home.siblings.some(each => timeOf(each) > Math.max(timeOf(edit), lastMoveTime))
   if (isAtHome || hasLost) return [removal]
   const { collections, editor, engineLink } = dependencies
-  // The tombstone of a repair looks like that of the move here. So nothing shows that another
-  // writer's edit was stored before the move, and only its own device forwards it.
+  // Under access rules, a device may forward another writer's edit only if that edit was stored
+  // before the move (`repair-rights.ts`). With a codec this cannot be shown, because the tombstone
+  // of a later repair looks like that of the move. So only the device that made the edit forwards
+  // it.
   const moves = codecMovesFrom(site, home)
   if (!home.mayWrite || !new RepairRights(engineLink).isOwnEdit(site, edit, moves)) return undefined
   // The move may have changed the expiry, and siblings expire together.
@@ -81,7 +84,8 @@ function forwarded(
   // The `false` is `isPut`: the edit is written as an update.
   const writer = editor.writer(entryKey(...path), false)
   const value = formats(path[1], expiresAtMs || Infinity).write(home.siblings, values[0], writer)
-  // One batch, whose delete waits for its put. If Ada resolved the conflict between two separate
-  // writes, the edit would be forwarded again.
+  // Both writes go into one batch, which sends its delete after its put. As two separate calls,
+  // they would leave a gap in which Ada could resolve the conflict at the home. The edit would then
+  // still be at its old key, and would be forwarded again.
   return [removal, { site: home, replaces: [], value, expiresAtMs, keepsMoveTombstone: true }]
 }

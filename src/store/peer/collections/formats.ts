@@ -121,7 +121,8 @@ export interface Format<Value> {
   /** Runs the collection's `check` option, for a write whose bytes do not come from `write`. */
   readonly check?: (siblings: readonly SiblingInfo[] | undefined, value?: Uint8Array) => void
   /**
-   * True once the validator has said that this write must not be coalesced
+   * True once the validator has said that the outbox must not combine this write with the unsent
+   * writes before it, because the rules may allow each change and yet refuse both as one
    * (`store/support/write-step.ts`).
    */
   isStep?: true
@@ -135,7 +136,7 @@ export interface Format<Value> {
 /** What encryption needs of the peer that uses it. */
 export interface Sealer {
   readonly peer: Pick<Peer, 'cluster'>
-  /** A part of the peer's channel to its engine, and no invite link. */
+  /** The parts of the peer's engine link that encryption uses. */
   readonly link: {
     readonly random: Random
     readonly options?: { readonly firstCluster: string }
@@ -258,8 +259,9 @@ export function dataTypeFormat<Value>(
   }
   /**
    * Adds what other versions of the app must know about `upgrade`. An entry of this version lists
-   * the fields that `upgrade` reads, so that an old app refuses to edit them. A new entry also
-   * records that it has no *original*, the older state that an upgraded entry keeps.
+   * the fields that `upgrade` reads, so that an old app refuses to edit them, since users of this
+   * version would never see such an edit. A new entry also records that it has no *original*, the
+   * older state that an upgraded entry keeps.
    */
   const withUpgradeNoted = (written: DotStore, isNew: boolean): DotStore => {
     if (upgrade === undefined) return written

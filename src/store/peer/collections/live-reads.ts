@@ -17,14 +17,15 @@ interface Followed<State, Row, Fault> {
   stateOf(projected: Projected<Row, Fault>): Omit<State, 'isKnown'>
 }
 
+/** `unknown` is the state to show while there is no data, as before the first read. */
 export function liveValue<State extends Known, Row, Fault>(
   stopped: Stopped,
   unknown: State,
   followed: Followed<State, Row, Fault>
 ): Live<State> {
-  // Data that the user may no longer read leaves the screen, also after a sign-out (`isForgotten`).
-  // After any other error the old rows stay, because they are the best that there is. They are
-  // marked as a cached copy (`'kept'`).
+  // The data leaves the screen if the user may no longer read it, or has signed out
+  // (`isForgotten`). After any other error the old rows stay, because they are the best that there
+  // is. They are marked as a cached copy (`'kept'`).
   const failed = (error: StoreError, shown: State): State =>
     error.code === 'ERR_FORBIDDEN' || isForgotten(error)
       ? { ...unknown, error }

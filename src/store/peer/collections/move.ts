@@ -32,8 +32,8 @@ const unchanged = (value: unknown): unknown => value
  *
  * A move is a batch of a put and a delete, and takes a batch's options too. If the entry is gone
  * already, nothing is written, and the result has `isMoved: false`. The user needs the rights to
- * delete at the source and to add at the destination, and the second of two equal moves is an edit
- * there.
+ * delete at the source and to add at the destination. If two users make the same move, the second
+ * finds the entry at the destination already, and so needs the right to edit it there.
  *
  * Files, shared text and the entry's history stay where they are. Histories and hooks see a delete
  * and a new entry. To publish only chosen fields, `put` them instead.
@@ -124,18 +124,21 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
       arrival.format = arrivalFormat(dependencies.collections, departure, to, arrival.expiresAtMs)
       const writer = editor.writer(entryKey(to.list, to.id), false)
       const bytes = arrival.format.write(siblings, departure.value, writer)
-      // Nothing that is stored leads from one team to the other. A read makes this tab remember the
-      // new place, in case that the server had an edit before this move (`strays.ts`).
+      // A move to another team, for example, leaves no forwarding address at the source. Yet the
+      // server may have taken Ben's edit there just before the move. Reading the new value makes
+      // this tab remember where the entry went, so that it notices such an edit (`strays.ts`).
       if (!departure.leavesAddress) to.formats(to.id).read([editor.sibling(bytes, [])])
       return bytes
     }
   }
 
   // A batch computes its writes in this order, so `takeFromSource` sets `departure` before
-  // `arrival` reads it. The wait policies say how the two keys are read. If the screen shows an
-  // up-to-date source, the owners are not asked for it. Otherwise its read waits for a device that
-  // is still connecting. So does the read of the destination, but with `drafted`, a destination
-  // that stays unknown counts as free, so that the move also works offline.
+  // `arrival` reads it.
+  //
+  // If the screen shows an up-to-date source, the owners are not asked for it (`'never'`).
+  // Otherwise its read waits for them, and fails if the source stays unknown (`'always'`). The read
+  // of the destination waits too, but a destination that stays unknown counts as free
+  // (`'drafted'`), so that the move also works offline.
   const shown = edits.shown(from.key)
   const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
   const route = routeOf(from, to, hasChange)

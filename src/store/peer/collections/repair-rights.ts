@@ -1,17 +1,23 @@
 /**
- * Decides which repairs a device may make (`README.md`). A cluster without `authorities` has no
- * access rules, so any device may make any. Under access rules, a server judges a repair by the
- * rights of the device that makes it, and that device must not lend them to another writer.
- * Otherwise Ben could change an approved expense: he edits it at its old key, and waits for Cem's
- * device to forward that, alone or inside an edit of Cem's.
+ * Decides which repairs a device may make (`README.md`). A move takes an entry from its *source*
+ * key to its *home*. A *repair* is a background write that *forwards* an edit from the source to
+ * the home, or deletes a leftover copy. A *site* is a key at which the entry may be, with its
+ * siblings.
+ *
+ * A cluster without `authorities` has no access rules, so any device may make any. Under access
+ * rules, a server judges a repair by the rights of the device that makes it, and that device must
+ * not lend them to another writer. Otherwise Ben could change an approved expense: he edits it at
+ * its old key, and waits for Cem's device to forward that, alone or inside an edit of Cem's.
  *
  * So a device forwards only its own writes, and what was stored *before the move*. The rules
  * accepted that while the entry was still at its source, just like an edit that the mover had seen.
  * Ben can choose a request id that looks like one of Cem's, so Cem's device asks its outbox which
  * writes are its own (`../../sync/outbox/authorship.ts`).
  *
- * Ben may write the source, so he can leave a move's tombstone there too. A tombstone therefore
- * counts only if the entry's home vouches for it, which he cannot write.
+ * Ben may write the source, so he can leave a move's tombstone there too. He cannot write the home,
+ * though. A tombstone therefore counts only if the home vouches for it: a data type's value there
+ * names the tombstone's request id, and with a codec, the tombstone's writer has written the home
+ * too.
  */
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { isMoveTombstone, moveMissedBy, moveTombstone } from '../../../dynamo/core/move-traces.ts'
@@ -83,7 +89,9 @@ export class RepairRights {
    */
   #isOwn({ ownDots }: Site<object>, { request, dot }: SupersededWrite): boolean {
     if (this.#engineLink.status().ticket?.role !== 'client') return false
-    // A name without a dot stands for an unsent edit, which the write that lists it contains.
+    // A write with the placeholder `unknownDot` is known only by its request id. It stands for an
+    // earlier edit in the same outbox, usually an unsent one. The write that lists it as superseded
+    // contains that edit.
     const isUnsent = compareDots(dot, unknownDot) === 0
     return isUnsent ? this.#namesThisDevice(request) : ownDots.includes(formatDot(dot))
   }
@@ -125,9 +133,9 @@ export class RepairRights {
     if (this.areUnlimited) return true
     const stored = storedAs(site, edit)
     if (stored === undefined) return false
-    // A server that has a closed move refuses each client's edit that has missed it. So one that is
-    // stored was taken by a server without that move. A server's own write, whose `writer` is known,
-    // is not checked, and proves nothing.
+    // A move is *closed* if its tombstone tells servers to refuse a client's edit that has missed
+    // the move. So if such an edit is stored, the server that took it did not have the tombstone
+    // yet. A server's own write, whose `writer` is known, is not checked, and proves nothing.
     const closed = moves.filter(({ tombstone }) => tombstone?.expiresAtMs === moveTombstone.closed)
     return wasStoredFirst(stored, moves) || (!edit.writer && hasMissed(site, edit, closed))
   }
@@ -141,8 +149,10 @@ function wasStoredFirst({ dot }: SupersededWrite, moves: readonly KnownMove[]): 
 }
 
 /**
- * A sibling's write and those that it has superseded, the latest first. Markers are no writes. They
- * have no dot, which tells them from a write whose id Ben has chosen to look like one.
+ * A sibling's write and those that it has superseded, the latest first. The list of superseded
+ * writes also has markers, which are left out. A marker is recognised by its request id together
+ * with its placeholder dot. The id alone would not do, because Ben could give a real write an id
+ * that looks like a marker's.
  */
 function writesOf(sibling: Sibling): readonly SupersededWrite[] {
   const isWrite = (each: SupersededWrite): boolean =>

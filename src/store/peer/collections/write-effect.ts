@@ -221,11 +221,11 @@ function dataTypeEffect(
         speaksForOthers({ before, after: storeAfter(), device: deviceOf(peerId), mayUpgrade })
       )
     },
-    // `bytesBefore` and `bytesBeyond` give the entry's size before and after the write, for the
-    // app's size limit. CRDT metadata grows with each page or process that edits the entry, so an
-    // entry could outgrow the limit although its content stays the same. So neither size counts the
-    // metadata that the entry had already, nor the *stamps* (the version vectors of its registers).
-    // At most `metadataBytesMax` bytes are exempt in this way.
+    // `bytesBefore` is the entry's size before the write, and `bytesBeyond` its size after the
+    // write, for the app's size limit. CRDT metadata grows with each page or process that edits the
+    // entry, so an entry could outgrow the limit although its content stays the same. So neither
+    // size counts the metadata that the entry had already, nor the *stamps* (the version vectors of
+    // its registers). At most `metadataBytesMax` bytes are exempt in this way.
     bytesBefore: () => {
       const before = storeBefore()
       const metadata = before === undefined ? 0 : metadataBytes(before) + stampBytes(before)
@@ -271,7 +271,7 @@ export function blankLeavesOf(type: DataType<unknown>): readonly string[] {
   return leavesIn(type.write(emptyNode, type.read(emptyNode), dryRunEdit))
 }
 
-/** Compares a field of two records as their type does, to which the order of keys is no change. */
+/** True if a field differs between two records. The order of an object's keys does not count. */
 export function differsIn(field: string, before: unknown, after: unknown): boolean {
   return !isSameJson(Reflect.get(Object(before), field), Reflect.get(Object(after), field))
 }

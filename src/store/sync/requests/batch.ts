@@ -177,9 +177,9 @@ export class Batches {
       laterCalls.map(({ overwritten }) => overwritten && toMapKey(overwritten))
     )
     const slice = new TimeSlice(run.clock)
-    // The reads below wait for the owners while the batch holds all its locks. If another write
-    // needs one of those locks, all of the reads stop waiting (they are *hurried*), and not just
-    // one.
+    // The reads below wait for the owners while the batch holds all its locks. Another write may
+    // *hurry* the read of its key, which then stops waiting. That write gets the lock only when all
+    // reads have ended, so hurrying one read hurries them all.
     const stopHurrying = basis.hurriedTogether(keys.map(({ key }) => key))
     const read = async (batchKey: BatchKey): Promise<Reading | undefined> => {
       const reading =
@@ -197,12 +197,14 @@ export class Batches {
         const page = keys.slice(from, from + keysPerPage)
         const routes = page.map(batchKey => ('route' in batchKey ? batchKey.route : undefined))
         const traces = routes.map(route => route && tracesOf(run, route))
-        // The key of a forwarding address is not locked. The lock of the moved entry covers it.
+        // The key of a forwarding address is not locked. It is derived from the moved entry's key,
+        // whose lock the batch holds.
         const addresses = traces.map(
           (each): BatchKey | undefined =>
             each?.addressKey && { key: each.addressKey, waitPolicy: 'never' }
         )
-        // A key whose first write is a put has the policy `'if-known'`.
+        // The policy `'if-known'` marks a put without a context, of an entry that is not on the
+        // screen. Its round also gets the device's local copy (`UpdateRound.copy`).
         const staleCopies = page.map(each =>
           'waitPolicy' in each && each.waitPolicy === 'if-known'
             ? basis.staleCopy(each.key, request)
@@ -287,7 +289,9 @@ export class Batches {
     moved: readonly SiblingInfo[] = []
   ): Write {
     const value = utf8(JSON.stringify(placesIn(siblings, to)))
-    // Offline, Ada's clock may have jumped back by a year. Her address must not arrive expired.
+    // The address expires `moveFollowedMs` from now. If Ada's clock has jumped back by a year while
+    // she was offline, it would be expired when it reaches the owners. So the present time is taken
+    // to be no earlier than the writes of the entry that she moves.
     const nowMs = Math.max(serversMs(this.#dependencies.run), ...moved.map(each => each.wallTimeMs))
     const expiresAtMs = Math.floor(nowMs) + moveFollowedMs
     return this.#writeOf(key, { ...plan, base: undefined, value, expiresAtMs })

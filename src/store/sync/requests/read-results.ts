@@ -20,7 +20,7 @@ import type { GetResult, SiblingInfo } from '../../api/requests.ts'
 import type { Reading } from './reads.ts'
 import { textOf } from '../../support/text.ts'
 
-/** Finds the member that has a replica. */
+/** Finds a writer's peer id by the replica id that its request ids contain. */
 export interface Writers {
   ofReplica(replica: ReplicaId): { readonly peerId: string } | undefined
 }
@@ -74,8 +74,8 @@ export type SealedContext = () => Uint8Array
 const seal = Symbol('seal')
 
 /**
- * The property `context`, whose getter all results share. A getter of its own would keep each
- * result in memory until the next full garbage collection.
+ * The property `context`, whose getter all results share. With a separate getter for each result,
+ * the results would stay in memory until the next full garbage collection.
  */
 const contextProperty = {
   enumerable: true,

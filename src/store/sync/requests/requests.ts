@@ -1,7 +1,7 @@
 /**
  * The entry point of gets, puts, updates and deletes at the *running peer*, which is the peer in
- * the leading tab, or in a process without tabs. It admits them, serialises those of one key, and
- * counts them until they end. Their input has been checked.
+ * the leading tab, or in a process without tabs. It admits the calls, orders a key's writes by a
+ * lock where they need that, and counts the calls until they end. Their input has been checked.
  *
  * A write may hold its key's lock while it reads the current value from the owners. Say that Ada
  * edits the key again meanwhile. Her second edit is on the screen, but it cannot reach the disk

@@ -36,7 +36,7 @@ import { emptyContext, withDots } from '../../../dynamo/core/versions/causal-con
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
-/** The `Seen` of a caller who was shown this record just now. */
+/** The `Seen` of a caller who was shown this record just now, added to what it saw `earlier`. */
 export function seenIn(run: Sealer, shown: WholeRecord, earlier?: Seen): Seen {
   return seenByWriter(withoutMissedMove(shown), serversMs(run), earlier)
 }
@@ -127,7 +127,8 @@ const sealer = Symbol('sealer')
 
 /**
  * Sealing takes a sixth of a range's time, and most readers never write. So an entry's `context` is
- * sealed at its first use. A program may also replace it, as with the context of its next write.
+ * sealed at its first use. The property has a setter too, so that a program can store a newer
+ * context in the entry.
  */
 const lazyContext = {
   enumerable: true,

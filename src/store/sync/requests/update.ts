@@ -9,7 +9,8 @@
  * An update has these steps:
  *
  * 1. If the call is a retry, and the outbox has its first attempt, answer from there.
- * 2. Read the key (`edit-basis.ts`).
+ * 2. Read the key (`edit-basis.ts`). If its record has the first attempt, the app's function is not
+ *    run again.
  * 3. Run a round.
  * 4. While concurrent writes leave siblings, run further rounds to merge them.
  *
@@ -136,8 +137,9 @@ export interface UpdateCall {
   /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
   /**
-   * When the read waits for the owners (`edit-basis.ts`). With any policy but `'always'`, a key
-   * that is not known yet counts as absent.
+   * When the read waits for the owners (`edit-basis.ts`). If too few owners answer, the update
+   * fails with `'always'`, or if the caller insists on the read quorum. Otherwise it goes on with
+   * what is known, and an unknown key counts as absent.
    */
   readonly waitPolicy: WaitPolicy
   /** True if the calling tab wants an offer (`UpdateRound.standIn`) when the owners are slow. */
@@ -351,7 +353,8 @@ export class Updates {
     // If the lock was released, another write of this key may have merged the siblings meanwhile.
     const wasReleased = await lock.reacquire()
     const reading = await this.#reads.read(key, request)
-    // No round supersedes the tombstone of a move that a codec's value has missed.
+    // If a codec's value has missed a move, the move's tombstone is left beside it on purpose, so
+    // that readers learn of the move (`departures.ts`). That tombstone is no sibling to merge.
     const mergeable = withoutMissedMove(reading.record)
     return (wasReleased || mergeable !== reading.record) && maximalSiblings(mergeable).length < 2
       ? undefined
@@ -472,15 +475,16 @@ export class Updates {
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
     write = withShownEdit(write, update, siblings)
-    // Another id than the plan's is that of an earlier attempt, which makes this write a retry.
+    // The calling tab may answer with the write of an earlier attempt, which has a request id other
+    // than the plan's. That write is sent as a retry.
     const retryId = write.requestId === plan.requestId ? request.requestId : write.requestId
     return this.#write(key, write, request, retryId, lock, draft)
   }
 
   /**
-   * The write of an edit whose tab was closed before the edit got its lock. Only that tab had the
-   * function that merges. So the values that it had not seen stay beside the edit, and readers
-   * merge them.
+   * Makes a write of the value on the calling tab's screen, without asking that tab. It serves as a
+   * draft, or as the real write if the tab has closed. Only the tab has the function that merges.
+   * So the write does not supersede the values that the tab had not seen, and readers merge them.
    */
   #asShown(
     { value, base, expiresAtMs }: ShownEdit,
@@ -522,9 +526,9 @@ export class Updates {
     const options = {
       ...request,
       requestId: retryId,
+      // 0 means no expiry.
       expiresAtMs: value === undefined ? 0 : expiresAtMs
     }
-    // An `expiresAtMs` of 0 means no expiry.
     const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
     // `isEdit` says that the value was computed from a fresh read. Until such a write is
     // acknowledged, the next update of the key trusts the local view, and does not ask the owners
