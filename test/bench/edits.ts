@@ -6,6 +6,8 @@
  * the CPU time of a peer in memory, as medians of alternating rounds.
  */
 import { parseArgs } from 'node:util'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import type * as Nodejs from '../../src/entry/nodejs.ts'
 import { createPeer } from '../../src/entry/nodejs.ts'
 import { testCluster } from '../../src/entry/testing.ts'
@@ -47,7 +49,12 @@ async function rowsOfNewEntries(): Promise<readonly string[][]> {
   return rows
 }
 
+setFlagsFromString('--expose-gc')
+const collectGarbage = runInNewContext('gc') as () => void
+
 async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
+  // Otherwise this work may pay for collecting the other release's peer.
+  collectGarbage()
   const before = process.threadCpuUsage()
   await work()
   const { user, system } = process.threadCpuUsage(before)

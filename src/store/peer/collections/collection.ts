@@ -66,11 +66,11 @@ import {
   codecFormat,
   dataTypeFormat,
   isEncrypted,
-  jsonCopy,
   plain,
   type Format,
   type Formats
 } from './formats.ts'
+import { jsonCopy } from './json-codec.ts'
 import type { Strays } from './strays.ts'
 import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'

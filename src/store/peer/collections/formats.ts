@@ -57,7 +57,7 @@ import type { Writer } from '../../crdt/actors.ts'
 import { withOneList } from '../../crdt/writers.ts'
 import type { Sighting } from './strays.ts'
 import { oldLosersOf } from '../../crdt/old-losers.ts'
-import { json } from './json-codec.ts'
+import { jsonCopy } from './json-codec.ts'
 import { lastWritten } from '../../support/last-write-wins.ts'
 import { ownBytes, textOf } from '../../support/text.ts'
 import type { Peer } from '../../api/peer.ts'
@@ -423,12 +423,6 @@ export function unseenIn(siblings: Siblings, base: Siblings): Siblings {
   const isSeen = (value: Uint8Array): boolean =>
     base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
   return siblings.filter(({ value }) => value !== undefined && !isSeen(value))
-}
-
-/** A copy that the caller cannot change afterwards. Throws for what JSON would change. */
-export function jsonCopy<Value>(value: Value): Value {
-  const codec = json<unknown>()
-  return codec.decode(codec.encode(value)) as Value
 }
 
 export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Format<Value> {

@@ -18,7 +18,10 @@ import { kindOf, reasonOf, textOf, utf8 } from '../../support/text.ts'
  * @example peer.collection('theme', { codec: json<string>(), merge: 'last-write-wins' })
  */
 export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
-  return { encode: value => encodeJson(value, false), decode: bytes => decodeJson(bytes) as Value }
+  return {
+    encode: value => utf8(jsonText(value, false)),
+    decode: bytes => decodeJson(bytes) as Value
+  }
 }
 
 /**
@@ -28,13 +31,18 @@ export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
  */
 export function copyWithoutMinusZero<Value>(value: Value): Value {
   // The `true` lets -0 pass the check, and `JSON.stringify` writes it as 0.
-  return decodeJson(encodeJson(value, true)) as Value
+  return JSON.parse(jsonText(value, true)) as Value
 }
 
-function encodeJson(value: unknown, takesMinusZero: boolean): Uint8Array {
+/** A copy that the caller cannot change afterwards. Throws for what JSON would change. */
+export function jsonCopy<Value>(value: Value): Value {
+  return JSON.parse(jsonText(value, false)) as Value
+}
+
+function jsonText(value: unknown, takesMinusZero: boolean): string {
   try {
     check(value, '$', [], takesMinusZero)
-    return utf8(JSON.stringify(value))
+    return JSON.stringify(value)
   } catch (error) {
     if (error instanceof StoreError) throw error
     throw new StoreError(

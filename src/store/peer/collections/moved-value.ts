@@ -24,7 +24,8 @@ import { validated } from '../../crdt/schema.ts'
 import type { MoveRoute } from '../../sync/requests/departures.ts'
 import { mustKeepSources } from '../../crdt/upgrade-sources.ts'
 import type { Collections, EntryWriting } from './collection.ts'
-import { codecFormat, dataTypeFormat, isAtOwners, jsonCopy, plain, type Format } from './formats.ts'
+import { codecFormat, dataTypeFormat, isAtOwners, plain, type Format } from './formats.ts'
+import { jsonCopy } from './json-codec.ts'
 
 type TypeOptions = DataTypeCollectionOptions<unknown>
 

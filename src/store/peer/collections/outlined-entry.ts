@@ -34,7 +34,8 @@ import { dryRunEdit } from '../../crdt/edit.ts'
 import { filledOutline, outlineOf } from '../../crdt/outline.ts'
 import { realEnvironment } from '../../support/environment.ts'
 import { siblingOf } from '../../api/unstored-sibling.ts'
-import { dataTypeFormat, isEncrypted, jsonCopy, plain, type Format } from './formats.ts'
+import { dataTypeFormat, isEncrypted, plain, type Format } from './formats.ts'
+import { jsonCopy } from './json-codec.ts'
 
 type Options = DataTypeCollectionOptions<unknown>
 type Siblings = readonly SiblingInfo[]
