@@ -21,6 +21,7 @@ import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { grantsOfSender, senderOf } from '../../app/keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
+import { loadReunion } from '../../store/peer/collections/reunion.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
 import type { EngineLink } from '../../store/peer/service/engine-link.ts'
 import { startPeer } from '../../store/peer/service/start.ts'
@@ -160,7 +161,7 @@ class TestPeer extends PublicPeer {
   readonly #link: EngineLink
 
   constructor(link: EngineLink) {
-    super(link)
+    super(link, loadReunion)
     this.#link = link
   }
 

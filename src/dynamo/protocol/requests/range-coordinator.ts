@@ -145,8 +145,9 @@ function pageOf(
   const page = (isBackwards ? names.reverse() : names).slice(0, limit)
   // `isHere` will say of each entry whether this peer's own replica holds all of the merged record.
   const localRecords = new Map(localEntries.map(({ key, record }) => [toMapKey(key), record]))
-  const entries = page
-    .flatMap(name => copies.get(name) ?? [])
-    .map(copy => ({ ...copy, isHere: hasAll(localRecords.get(toMapKey(copy.key)), copy.record) }))
+  const entries = page.map(name => {
+    const { key, record } = copies.get(name) as KeyCopy
+    return { key, record, isHere: hasAll(localRecords.get(name), record) }
+  })
   return { entries, isEnd: end === undefined && page.length === names.length }
 }

@@ -490,20 +490,23 @@ function readEach<Part, Value>(
   decode: (bytes: Uint8Array, sibling: SiblingInfo) => Part,
   merge: (parts: readonly Part[], writes: readonly SiblingInfo[]) => Omit<Decoded<Value>, 'error'>
 ): Decoded<Value> {
-  const parts = new Map<SiblingInfo, Part>()
+  const parts: Part[] = []
+  const readable: SiblingInfo[] = []
   let error: StoreError | undefined
   let expiresAt = 0
   for (const sibling of siblings) {
     if (sibling.expiresAt !== undefined) expiresAt ||= keptExpiryMs(siblings)
+    if (sibling.value === undefined) continue
     try {
-      if (sibling.value !== undefined) parts.set(sibling, decode(sibling.value, sibling))
+      parts.push(decode(sibling.value, sibling))
+      readable.push(sibling)
     } catch (cause) {
       error = unreadable(cause)
     }
   }
   try {
-    if (parts.size > 0) {
-      const read = { ...merge([...parts.values()], [...parts.keys()]), error }
+    if (parts.length > 0) {
+      const read = { ...merge(parts, readable), error }
       return expiresAt === 0 ? read : { ...read, expiresAt }
     }
   } catch (cause) {

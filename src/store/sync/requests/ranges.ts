@@ -308,12 +308,11 @@ function mergePages(
   local: Page<LocalItem>
 ): Page<Item> {
   const items = new Map(fromOwners.entries.map(entry => [toMapKey(entry.key), entry]))
-  for (const item of local.entries)
-    items.set(toMapKey(item.key), {
-      record: emptyRecord,
-      ...items.get(toMapKey(item.key)),
-      ...item
-    })
+  for (const { key, hintedCopy } of local.entries) {
+    const name = toMapKey(key)
+    const { record = emptyRecord, isHere = false } = items.get(name) ?? {}
+    items.set(name, { key, record, isHere, hintedCopy })
+  }
   const names = inOrder(items.keys(), range)
   // The *reach* of a page is how many of the names it covers. Beyond that, it may lack items.
   const reach = ({ entries, isEnd }: Page<LocalItem | Item>): number =>
@@ -321,7 +320,7 @@ function mergePages(
   return {
     entries: names
       .slice(0, Math.min(reach(fromOwners), reach(local)))
-      .flatMap(name => items.get(name) ?? []),
+      .map(name => items.get(name) as Item),
     isEnd: fromOwners.isEnd && local.isEnd
   }
 }
