@@ -76,7 +76,7 @@ test('a back end takes rights away, and gives none', async () => {
     () => teams.rename('flat', 'A longer name')
   ]
   // The server frees space in the background, so it is filled again before each change.
-  for (const gain of gains) expect(await outcomeOf(fill().then(gain))).toBe('ERR_QUOTA')
+  for (const gain of gains) expect(await outcomeOf(fill().then<unknown>(gain))).toBe('ERR_QUOTA')
   const losses = [
     () => teams.withdraw('flat', link.id),
     () => teams.add('flat', 'cyd', 'viewer'),
