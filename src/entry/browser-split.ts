@@ -32,8 +32,10 @@ rowMigration.provide(async () => (await importMigrations()).migration)
  *
  * A new peer that the cluster refuses does not start: the call rejects with `ERR_NOT_ADMITTED`,
  * `ERR_REVOKED` or `ERR_WIRE_UNSUPPORTED`. A peer that has data starts, and reports the refusal in
- * `status().refusal` and by the event `join:refused`. A durable peer that has never had a ticket
- * does not start without one.
+ * `status().refusal` and by the event `join:refused`.
+ *
+ * In a cluster that uses tickets, a durable peer needs a ticket to start. If its `ticket` function
+ * gives none, and it has none from an earlier run, the call rejects with `ERR_NOT_ADMITTED`.
  *
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
  * for bad options (all problems in one); `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`,
@@ -55,10 +57,15 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
 }
 
 /**
- * Merges this device's copy of a group into the peer of another invite, with its versions, deletes
- * and unsent edits, and then deletes that copy. `from` has the old peer's options. The call works
- * offline, and sends the old group nothing. The old peer stops in all tabs. If the call fails or is
- * interrupted, repeat it, because the old copy may already refuse new writes.
+ * Moves this device's data of a group from an old invite to a new one. Call it when the group has
+ * replaced its link, as it does to remove a member. `from` has the options of the old invite's
+ * peer, and `to` is the running peer of the new invite. The old peer stops in all tabs.
+ *
+ * The call merges the old storage into `to`, including its versions, tombstones and unsent edits.
+ * Then it deletes the old storage. It works offline, and sends the old group nothing.
+ *
+ * If the call fails or is interrupted, repeat it, which is safe. Do not go back to the old peer,
+ * because its storage may already refuse new writes.
  *
  * @throws StoreError `ERR_READ_ONLY` if `to` is read-only and the old copy is not; the errors of
  * `createPeer` and `import`

@@ -27,8 +27,10 @@ export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
  *
  * A new peer that the cluster refuses does not start: the call rejects with `ERR_NOT_ADMITTED`,
  * `ERR_REVOKED` or `ERR_WIRE_UNSUPPORTED`. A peer that has data starts, and reports the refusal in
- * `status().refusal` and by the event `join:refused`. A durable peer that has never had a ticket
- * does not start without one.
+ * `status().refusal` and by the event `join:refused`.
+ *
+ * In a cluster that uses tickets, a durable peer needs a ticket to start. If its `ticket` function
+ * gives none, and it has none from an earlier run, the call rejects with `ERR_NOT_ADMITTED`.
  *
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
  * for bad options (all problems in one); `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`,
@@ -46,10 +48,15 @@ export async function createPeer(options: PeerOptions): Promise<Peer> {
 }
 
 /**
- * Merges this device's copy of a group into the peer of another invite, with its versions, deletes
- * and unsent edits, and then deletes that copy. `from` has the old peer's options. The call works
- * offline, and sends the old group nothing. If it fails or is interrupted, repeat it: the old copy
- * may take no more writes. Stop the old peer first.
+ * Moves this device's data of a group from an old invite to a new one. Call it when the group has
+ * replaced its link, as it does to remove a member. `from` has the options of the old invite's
+ * peer, and `to` is the running peer of the new invite. Stop the old peer first.
+ *
+ * The call merges the old storage into `to`, including its versions, tombstones and unsent edits.
+ * Then it deletes the old storage. It works offline, and sends the old group nothing.
+ *
+ * If the call fails or is interrupted, repeat it, which is safe. Do not go back to the old peer,
+ * because its storage may already refuse new writes.
  *
  * @throws StoreError `ERR_READ_ONLY` if only `to` is read-only; the errors of `createPeer` and `import`
  *

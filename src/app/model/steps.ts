@@ -1,13 +1,20 @@
 /**
- * Finds the edits that a device's outbox must not coalesce with those before them, because the
- * role's condition `if` would refuse the combined write. Suppose that Ben may write a report while
- * it is a draft. Offline he adds a draft, writes it, and hands it in. As one write that would add a
- * report which is no draft, so handing in begins a new *step*.
+ * Decides which edits a device's outbox may coalesce. The outbox normally combines the unsent edits
+ * of an entry into one write, and the server checks only that write against the user's role. A role
+ * can have a condition, the function `if`, which sees the entry before and after a write. Of a
+ * role's limits, only `if` can allow two edits and yet forbid their combined effect.
  *
- * Of a role's limits, only the function `if` can allow two edits and forbid their combined effect.
- * When the combined write arrives, the server may hold any earlier value of the step: the device
- * may have sent that value, or a restore may have brought it back. So an edit continues a step only
- * if `if` allows the change from each of those values.
+ * Say that Ben's role lets him create a report only as a draft, and change it only while it is a
+ * draft. Offline, he makes three edits: he creates a draft, types its text, and submits it. Each
+ * edit is allowed. But combined, they would create a report that is submitted already, and the
+ * server would refuse that.
+ *
+ * So the edits are divided into steps. A *step* is a run of consecutive edits of one entry that may
+ * be sent as one write. Ben's first two edits are one step, and submitting begins a second.
+ *
+ * When a step's write arrives, the server may hold the value from before the step, or any value
+ * from within it: the device may have sent that value, or a restore may have brought it back. So an
+ * edit continues a step only if `if` allows the change from each of those values to the new one.
  */
 import { isSameData } from '../../store/support/same-data.ts'
 

@@ -10,8 +10,9 @@ import { teamOfName } from '../model/ids.ts'
 import type { CheckedRules } from '../model/rules.ts'
 
 /**
- * A team's account is named by its id, and a user's by her `userGroup`. A founder's is named by the
- * hash of her name, and is charged for her teams that no server knows yet.
+ * A team's account is named by its id. A user's is named by her escaped name, which is also her
+ * scope in a private collection (`userGroup`). A founder's is named by the hash of her name, and is
+ * charged for her teams that no server knows yet.
  */
 export type AccountName = `${'team' | 'user' | 'founder'}:${string}` | 'public:'
 type AccountKind = 'team' | 'user' | 'founder' | 'public'
@@ -47,16 +48,21 @@ export function accountOf(
   name: string,
   isTeam: (team: string) => boolean
 ): AccountName | undefined {
-  // A name is COLLECTION:SCOPE, which `:` and a subscope or `/` and an id may follow.
+  // A name is COLLECTION:SCOPE, which a subscope or an id may follow. So `jobs:acme`,
+  // `jobs:acme:2027` and `jobs:acme/photos` all give the collection `jobs` and the scope `acme`.
+  // The name `news` gives the collection `news` and an empty scope.
   const [, collection = '', scope = ''] = /^([^:/]*)(?::([^:/]*))?/.exec(name) ?? []
   if (isOpenToAll(rules, collection)) return 'public:'
   if (rules.private.has(collection)) return scope === '' ? undefined : `user:${scope}`
   if (!rules.teamCollections.has(collection)) return undefined
   const team = teamOfName(name)
-  // A team id that a page has made begins with 19 digits of its founder's hash. Up to 7 digits of
-  // her *generation* follow. That is an epoch number: she may write under the ids of her present
-  // generation, and a new generation revokes that right (`../model/ids.ts`). Then comes the
-  // backslash that escapes the id's colon. All digits are in base 36.
+  // A team id that a page has made looks like `3k9x0a7qzm41c8e5t2b0:f81hd02k`, in base 36. Its
+  // first 19 digits are the founder's hash. Up to 7 digits of her *generation* follow, here `0`.
+  // That is an epoch number: she may write under the ids of her present generation, and a new
+  // generation revokes that right (`../model/ids.ts`). The digits after the colon are random.
+  //
+  // In a name, that colon is escaped: `jobs:3k9x0a7qzm41c8e5t2b0\:f81hd02k`. The pattern above
+  // stops at any colon, so `scope` is `3k9x0a7qzm41c8e5t2b0\`, with the backslash at its end.
   const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(scope)?.[1]
   // A name with a founder's prefix is charged to her even if the rest is no valid id of a team.
   if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`

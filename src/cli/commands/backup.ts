@@ -22,6 +22,13 @@ export const backupCommand: Command = {
     'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as a consistent snapshot.',
     'The archive of an app leaves out earlier backups, *.partial, and links that lead nowhere, and the command names each. With more than three servers, the archive lacks the share of the other servers.',
     'The command needs the running app, and space for the store and the largest database in the temporary folder. To save an app that is stopped, copy its folder by `cp -RLp`.',
+    // The "key" of an app, in the next line and above, is the secret with which its server signs
+    // tickets. It is a file in the data folder, and no key of the store.
+    //
+    // Say that the app's disk (its volume) is lost, or is not mounted. The app then starts on an
+    // empty folder, and makes a new key there. That night, a scheduled `dynamesh backup` would
+    // overwrite the only good archive with one of the empty app. The different key gives this case
+    // away, so the command fails and leaves FILE as it is (`mustBeReplaceable`).
     'An archive that was made under another key is not replaced, because the app may have lost its volume.',
     'If an SQLite file has no write-ahead log and is written all the time, the app is paused while the file is copied once, for four seconds at most. If that is too short, or another process keeps writing, the file is read under a lock, and its writers need a busy_timeout. With `pragma journal_mode = wal`, nobody is paused or locked out.'
   ],
@@ -43,8 +50,9 @@ export const backupCommand: Command = {
     const file = isPiped ? name : namedPath(terminal, name)
     const access = await localAccess(invocation, terminal)
     const folder = dataFolder(invocation, terminal)
-    // The *label* is the file `app.json`, which only the data folder of an app has. With a label,
-    // the whole app is saved as an archive. Without one, only the peer's store is saved.
+    // The *label* is the file `app.json`, which only the data folder of an app has. It names the
+    // app's cluster and the public half of its key. With a label, the whole app is saved as an
+    // archive. Without one, only the peer's store is saved.
     const label = await readLabel(folder)
     if (label !== undefined)
       await access.status().catch((error: unknown) => {

@@ -8,11 +8,19 @@
  * whose update was refused. And no watcher sees an element disappear, unless its own peer has shown
  * it optimistically and then rejected its call.
  *
+ * A watch has one rule that can make it drop an element wrongly. If an owner lacks an element that
+ * is older than half of the tombstones' grace period, the watch concludes that the element was
+ * deleted and its tombstone reaped. That is normally right, because all owners have an element long
+ * before then.
+ *
  * Three further disappearances are known anomalies, which are *excused* and only counted:
  * - `unacknowledged`: a fallback has shown a write that no owner has, and then crashes.
- * - `misdated`: a watch drops an old item that an owner lacks, because it was probably deleted. A
- *   wrong clock can make a new item look old.
+ * - `misdated`: a wrong clock makes a new item look old, so the watch drops it by that rule.
  * - `evicted`: an operator has evicted all members that have the element.
+ *
+ * In some runs, that rule also drops elements that really are old. Those runs stop checking an
+ * element at a certain age (`takenBackAfterMs`). Its disappearance is then ignored before any of
+ * the three excuses is tried, and is not counted.
  *
  * A string parameter `shown` names what a watch has shown: an element of the set, or
  * `shownItem(element)` for an item of the list.
@@ -37,7 +45,7 @@ type Watch = (peer: Peer) => AsyncIterable<Shown>
 const atOnceMax = 6
 const name = 'sets'
 const id = 'all'
-/** Every so many elements, one is also an item of the list. */
+/** Every fourth element is also written as an item of the list. */
 const listedEvery = 4
 
 export interface SharedSetProfile {
@@ -50,13 +58,11 @@ export interface SharedSetProfile {
   readonly copiesMin: number
   /**
    * The age from which a watch may drop an element without the check reporting that. It is
-   * `Infinity` in most runs.
+   * `Infinity` in most runs, so elements of any age are checked.
    *
-   * If an owner lacks an element that is older than half of the tombstones' grace period, a watch
-   * concludes that the element was deleted and its tombstone reaped, and drops it. That is normally
-   * right, because all owners have an element long before then. But in some runs a cut-off peer
-   * evicts all others, and so becomes an owner of elements that it never got. Those runs set this
-   * age to half of the grace period.
+   * In some runs a cut-off peer evicts all others, and so becomes an owner of elements that it
+   * never got. A watch takes the old ones among them for deleted. Those runs set this age to half
+   * of the tombstones' grace period, which is when the watch begins to do so.
    */
   readonly takenBackAfterMs: number
 }
@@ -92,7 +98,7 @@ export class SharedSet {
     readonly atNoOwner: Elements
     readonly atMs: number
   }[] = []
-  /** The wall clock of each peer when an element was added. */
+  /** By element, what each peer's own wall clock read when the call that adds it began. */
   readonly #wallClocksAtAdd = new Map<string, ReadonlyMap<PeerId, number>>()
   #startedUpdates = 0
   #openCalls = 0
@@ -239,7 +245,7 @@ export class SharedSet {
         let shown: Shown = { value: [], from: 'owners' }
         let { replicaId } = api
         const { clock } = this.#cluster.peer(peer)
-        /** By element, how wrong the watcher's clock was when the watch first showed it. */
+        /** By element, the error of the watching peer's clock when the watch first showed it. */
         const skewsMs = new Map<string, number>()
         for await (const { value = [], from } of watch(api)) {
           // In two cases the watch may show less than before, so nothing is compared. The owners'
@@ -305,13 +311,16 @@ export class SharedSet {
   }
 
   /**
-   * True for an item that a watch may drop because of a wrong clock. If an owner lacks an item that
-   * seems old, the watch concludes that it was deleted and its tombstone reaped.
+   * True if the watch at `peer` may drop this item because a wrong clock makes it look old, and an
+   * owner lacks it. The watch computes an item's age as the present time on `peer`'s wall clock,
+   * less a starting time. That can go wrong in two ways:
    *
-   * A young item can seem old in two ways. If the watch has loaded the item from its peer's
-   * replica, it goes by the coordinator's timestamp, which may be wrong. If an owner has sent the
-   * item, it goes by its own peer's clock, which may have jumped since. `shownSkewMs` is that
-   * clock's error when the watch first showed the item.
+   * - `wasCoordinatorWrong`: if the watch has loaded the item from `peer`'s replica, it starts from
+   *   the write's timestamp, which comes from the coordinator's clock. The item is old by that
+   *   timestamp, but young by what `peer`'s clock read when the item was added.
+   * - `hasJumped`: if an owner has sent the item, the watch starts from its arrival, by `peer`'s
+   *   clock. That clock has jumped between then and now. `shownSkewMs` is its error against the
+   *   true time when the watch first showed the item, and `wallSkewMs` is its error now.
    */
   #isMisdatedAndLacking(peer: PeerId, shown: string, shownSkewMs: number | undefined): boolean {
     const cluster = this.#cluster
@@ -333,8 +342,9 @@ export class SharedSet {
   }
 
   /**
-   * True if an element is too recent for a watch at this peer to drop it as deleted
-   * (`takenBackAfterMs`). A watch goes by its peer's wall clock, which may jump.
+   * True if an element is younger than `takenBackAfterMs`, so that its disappearance is checked.
+   * The age runs from the start of the call that added it until now. Both times are read from the
+   * wall clock of the watching `peer`, because the watch goes by that clock even if it jumps.
    */
   #isYoungAt(peer: PeerId, shown: string): boolean {
     const nowMs = this.#cluster.peer(peer).clock.wallMs()

@@ -1,10 +1,20 @@
 /**
- * Lets a client that keeps no CRDT edit the state that it has read. The *outline* of a store has a
- * short hash in place of each register's value, so it fits into a header. When the client sends it
- * back with a new value, each hash is looked up in that value and in the stored entry.
+ * Lets an HTTP client, which has only plain JSON, edit an entry whose value is a CRDT. To tell what
+ * the client has changed, the server needs the CRDT state that the client has read.
  *
- * Ada reads "Milk", Ben corrects it to "Oat milk", and Ada sends "Milk" with her tick. The hash of
- * "Milk" is found in what she has sent, so her edit leaves the title alone.
+ * That state is called a *store* (`dot-store.ts`). It is a tree, in which a field such as a title
+ * is a *register*: the field's concurrent values, each with its dot and its time. The latest value
+ * is the *winner*, which readers see. The others are *losers*.
+ *
+ * A whole store is too large for an HTTP header. So with each read the client gets an *outline*,
+ * which is the store with a short hash in place of each register's value. The client sends the
+ * outline back with its new JSON. The server then rebuilds the store, by looking up each hash in
+ * that JSON and in the stored entry. It applies the client's edit to the rebuilt store, and merges
+ * the result with the stored entry (`../peer/collections/outlined-entry.ts`).
+ *
+ * Say that Ada reads `{ title: 'Milk', done: false }`, and Ben then corrects the title to "Oat
+ * milk". Ada sends `{ title: 'Milk', done: true }`. The title's hash in her outline matches the
+ * title that she has sent. So her edit changes only `done`, and Ben's correction stays.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -32,7 +42,16 @@ import {
   type DotStore
 } from './dot-store.ts'
 
-/** An outline lacks these annotations, which are large or quote values. The stored entry has them. */
+/**
+ * The *annotations* (metadata nodes) that an outline leaves out, because they are large or contain
+ * values. The stored entry still has them. In the order below, they record:
+ *
+ * - the latest edits, by which a retry is recognised;
+ * - hashes of the request ids of older edits;
+ * - the *original*, which is the entry as it was before a schema upgrade;
+ * - what each of several concurrent edits has left of a map's entry;
+ * - who has written the registers' values.
+ */
 const leftOut: ReadonlySet<string> = new Set([
   ATTEMPTS_NODE,
   FINGERPRINTS_NODE,
@@ -69,13 +88,19 @@ export function outlineOf(store: DotStore): DotStore {
 }
 
 /**
- * Turns an outline back into a *store*, the CRDT state that an edit is applied to, by replacing
- * each hash with the value that has it. `current` is the root of the stored entry, and `sent` that
- * of a new entry with the client's value.
+ * Rebuilds the store that the client has read, by replacing each hash of its outline with the value
+ * that has that hash. The values come from two trees: `current` is the stored entry, and `sent` is
+ * the client's new JSON, converted to a tree.
  *
- * A hash may be found in neither. Ada has read "Milk" and sends "Soy milk", while Ben has replaced
- * it with "Oat milk". Then the text "Oat milk" stands in for "Milk", under the causal metadata of
- * "Milk". So Ada's edit replaces only what she has read, and is concurrent with Ben's.
+ * A hash is in neither tree if the client and somebody else have both replaced that value. Say that
+ * Ada has read "Milk" and sends "Soy milk", while Ben has stored "Oat milk". Then:
+ *
+ * - If "Milk" was the winner, it keeps its dot and its time, and takes the text of the stored
+ *   winner, "Oat milk". That text serves only for the comparison with Ada's. Hers differs, so her
+ *   edit replaces the dot of "Milk", and is concurrent with Ben's, as it would be with the true
+ *   text. If she had sent "Oat milk" too, there would be nothing to write.
+ * - If "Milk" was a loser, it is dropped. Ada's text is compared only with the winner, and the
+ *   stored entry has replaced that loser already, so the merge would drop it anyway.
  */
 export function filledOutline(outline: DotStore, current: DotNode, sent: DotNode): DotStore {
   const fill = (node: DotNode, stored: DotNode, given: DotNode): DotNode =>
@@ -88,12 +113,15 @@ export function filledOutline(outline: DotStore, current: DotNode, sent: DotNode
       const winner = latest(child.values)
       return leafOf(
         ...child.values.flatMap(value => {
+          // Takes the quotes and the winner's digit off the mark.
           const hash = value[JSON_TEXT].slice(2, -1)
           const found = known.get(hash) ?? (value === winner ? latest(values) : undefined)
           return found === undefined ? [] : [withJson(value, found[JSON_TEXT])]
         })
       )
     })
+  // Of the annotations that were left out, only the original must be put back. A merge keeps an
+  // original only if each side has one (`originals.ts`), so the stored entry would lose its own.
   const original = childOf(current, ORIGINAL_NODE)
   const root = withChildren(fill(outline.root, current, sent), [[ORIGINAL_NODE, original]])
   return { ...outline, root }

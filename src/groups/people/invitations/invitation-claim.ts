@@ -85,11 +85,17 @@ export async function acceptInvitation(
     if (host.environment.wallMs() >= terms.expiresAtMs) throw endedError('expired')
     // A person who is in the group claims with her present key, and anybody else with a new one.
     const key = standing.kind === 'present' ? ownKeyIn(standing.group) : undefined
-    // If Ben was removed from this group, he does not take the offer's word for its owner and
-    // relays. Eve could offer him the group's link with herself as the owner, and his device would
-    // then follow her rosters. So `standingOf` has taken both from the group's signed roster, and
-    // its `invite` is used in place of the offered one. `replaces`, also from the roster, has the
-    // ids of the group's earlier links, from which his device must bring no edits along.
+    // Anybody who has the group's link can make an offer. Eve could offer Ben that link with
+    // herself as the owner, so that his device follows her rosters. If he is `present`, his device
+    // keeps the owner and the relays that it knows. If the group is `new`, the device has no record
+    // that Eve could redirect. But if he was `removed`, it is about to move its record of the group
+    // to the offered link. So the pending claim then gets `standing.invite` in place of
+    // `terms.invite`. That is the same link, with the owner and the relays of the group's signed
+    // roster.
+    //
+    // `replaces` has the ids of the group's earlier links, also from that roster. Ben may have gone
+    // on editing under one of them after his removal. The group has never accepted those edits, so
+    // his devices must not bring them to the new link (`atOfferedLink`).
     const confirmed = standing.kind === 'removed' && {
       invite: standing.invite,
       replaces: standing.replaces
@@ -120,7 +126,9 @@ export async function resumeClaims(host: PeopleHost): Promise<void> {
  * only when she reads that claim, so it is needed for as long as the roster lists the invitation as
  * open.
  *
- * Call it only while the group's link is current, so that a removed person's page makes no request.
+ * Call it only after a check of the roster has shown that the group's link is current. If Ben has
+ * been removed, his device still has the old roster, in which his invitation may be open. Without
+ * that check, his page would keep writing his claim over whatever the owners have put there since.
  */
 export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
   const group = await groupWithId(host, id)
@@ -185,6 +193,7 @@ function isForAnother(group: KnownGroup, invitationId: string, { role }: Terms):
     invitationEntriesIn(roster).some(({ id, inviter }) => id === invitationId && inviter === self)
   )
     return true
+  // Her link gives her a role even while the roster does not list her. The higher role counts.
   const byLink = roleRanks[isReadOnly(group.invite) ? 'viewer' : 'member']
   return Math.max(byLink, rankIn(roster, self)) > roleRanks[role]
 }
@@ -246,6 +255,7 @@ async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string
     const id = toHex(host.environment.randomBytes(8))
     return [...known, asGuest({ id, name: '', invite, movingFrom: [] })]
   })
+  // If Ben has never had a name (version 0), he gets the one that his inviter has entered.
   await host.person.update(person =>
     person.name.version === 0 ? { ...person, name: { text: name, version: 1 } } : person
   )

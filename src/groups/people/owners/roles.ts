@@ -22,11 +22,13 @@ export function removing(person: string): Decide {
     // Say that Ada, the owner, removes Cy. Cy's main id may have changed since Ada read the list,
     // if Cy has linked a device. So it is looked up again.
     //
-    // In format 1, nobody signs the claim that two keys are one person. So Cy can claim that her
-    // key is another key of Ada's. `removed` is then Ada's own id, and the filter below keeps
-    // `self` so that Ada does not remove herself. Cy still loses access. The plan lists only main
-    // ids, and by her own claim Cy's key is no longer a main id. So the plan gives that key no new
-    // link.
+    // In format 1, any device can state, without a signature, that two keys are one person. So Cy
+    // can pass her key off as a second key of Ada's. `removed` is then Ada's own id, and the filter
+    // below keeps `self` so that Ada does not remove herself.
+    //
+    // The filter then removes nobody, and it need not. `plan` lists each person under her main id
+    // only, so Cy's key has been missing from it ever since she passed it off as Ada's. The new
+    // link goes only to the keys in the plan, so Cy loses access all the same.
     const removed = directory.mainIdOf(person)
     if (plan.format === 1 && person === self)
       throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')
@@ -57,9 +59,16 @@ export function settingRole(person: string, role: Role): Decide {
         'ERR_USAGE',
         'An owner cannot make herself a viewer. Ask another owner to do that.'
       )
-    // Giving Ben the role that he has changes nothing, unless he may have claimed an open
-    // invitation to a higher role. An owner's next visit would then promote him. So in that case a
-    // new plan is made all the same, to overrule the invitation.
+    // Say that Ben is a member, and Ada sets his role to member. Normally nothing needs to change,
+    // and the result is `undefined`. But an invitation to become an owner may be *open*, which
+    // means that the roster does not show it as used or ended. Ben may have accepted it, which is
+    // recorded only at a relay so far. The next time that an owner opens the group, her device
+    // would find that, and promote him against Ada's decision.
+    //
+    // So while any invitation to a higher role is open, a new plan is made all the same. `withRole`
+    // replaces Ben's object in the plan, which marks him as decided. The accepted invitations are
+    // then worked into that plan, and they do not change the role of a person with that mark
+    // (`withGuest` in `../invitations/invitation-sync.ts`).
     const mayBePromoted = invitationEntriesIn(rosterOf(context.group)).some(
       entry => isOpen(entry) && roleRanks[entry.role] > roleRanks[role]
     )
@@ -86,9 +95,9 @@ function checkRole(role: unknown): void {
 }
 
 /**
- * Returns the id under which the plan lists a person. In format 1, main ids rest on unsigned
- * claims, and Eve could make her key Ben's main id in order to get a role that is meant for him. So
- * there only the exact id counts.
+ * Returns the id under which the plan lists a person. In format 1, any device can state without a
+ * signature that two keys are one person. Eve could thus make her key Ben's main id, in order to
+ * get a role that is meant for him. So in format 1 only the exact id counts.
  */
 function listedId(plan: Plan, { directory }: ChangeContext, person: string): string | undefined {
   const id = plan.format === 1 ? person : directory.mainIdOf(person)

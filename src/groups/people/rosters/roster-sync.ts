@@ -11,20 +11,28 @@
  *
  * Rosters have two formats. In format 1 the group has one owner, who signs with her own key. In
  * format 2 each person has a role, and the owners share a signing key. Either way, the code calls
- * the id of the signing key `signer`. An owner can add people or invitations to a roster of format
- * 2 without replacing its link, which is an *amendment*.
+ * the id of the signing key `signer`. A roster's field `owner` is such an id too: it names the key
+ * that must sign the next roster. An owner can add people or invitations to a roster of format 2
+ * without replacing its link, which is an *amendment*.
  *
  * Each relay stores a signer's rosters in a *register* (`../formats/register.ts`). That is a list
  * of signed files (*segments*) with one roster each, to which an owner appends by compare-and-swap.
+ * In the code, a `register` is the client object that reads and writes that list at one relay.
  *
  * The entry point is `checkRoster`, which reads the register at each relay. One relay's answer is a
  * *reading*. Its `names` list the segments, and its `document` is the newest roster. If the device
  * has read that roster before, it is not fetched again, and the reading has `isSeen` instead.
  *
- * Any device puts back the rosters that a relay has lost (`roster-log.ts`). An owner's device can
- * do more: it signs her roster again, and merges rosters that have *forked*, which means that
- * neither replaces the other's link. That happens when a relay loses the roster of Ada's phone, and
- * her laptop, which has never seen it, then signs another.
+ * A relay can lack rosters, as after a restore. There are three repairs:
+ *
+ * - Any device uploads its copies of the missing segments (`roster-log.ts`). But a segment's
+ *   signature covers the list before it, so that works only if the relay's list is a prefix of the
+ *   device's copy.
+ * - If a relay is still behind after that, as when its list has other segments, an owner's device
+ *   *signs the roster again*, as a new segment on top of that relay's list.
+ * - An owner's device also merges rosters that have *forked*, which means that neither replaces the
+ *   other's link. That happens when a relay loses the roster of Ada's phone, and her laptop, which
+ *   has never seen it, then signs another.
  */
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import {
@@ -122,8 +130,8 @@ async function followOrRepair(
   const readingToCopy =
     readings.find(({ document }) => document?.link === newestLink) ??
     readings.find(({ isSeen, names }) => isSeen && names.length > logOf(group, signer).length)
-  // The copy is awaited only before a move to a newer link. Otherwise it runs in the background, so
-  // that a first visit shows its rows sooner.
+  // The copy is awaited only before a move to a newer link. Otherwise it runs in the background,
+  // because a newcomer's page shows none of the group's data until this check has ended.
   const copied = readingToCopy && keepLog(host, group, signer, readingToCopy)
   if (newer !== undefined) {
     await copied
@@ -140,15 +148,16 @@ async function followOrRepair(
   const roster = announcing && rosters.reduce(withAmendments, announcing)
   const learned = roster === known ? {} : { roster, ...(!known && { signer }) }
   // The roster that was just learned may make this person an owner, and then has the owners'
-  // signing key for her. She needs that key to repair a relay, but the `register` of each reading
-  // was made before she had it. So she stores the roster, and the caller reads again.
+  // signing key for her. She needs that key to repair a relay, but the readings' client objects
+  // (`register`) were made without it, and cannot sign. So she stores the roster, and the caller
+  // reads again with new ones.
   if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
     await updateGroup(host, group, latest => withLinkState(latest, learned))
     return undefined
   }
   if (roster === undefined || !isOwner(group)) {
-    // What was learned and what was seen are stored in one write, since a first visit shows no rows
-    // until this check has ended.
+    // What was learned and what was seen are stored in one write, which shortens a newcomer's wait
+    // for the group's data.
     await markSeen(host, group, readings, learned)
     return readings
   }
@@ -167,6 +176,7 @@ async function repairAsOwner(
   roster: Roster
 ): Promise<readonly RosterReading[] | undefined> {
   const rosters = readings.flatMap(({ document }) => document ?? [])
+  // A fork is merged only if it leaves the signing of the next roster to the same key.
   const fork = rosters.find(other => other.owner === signer && haveForked(roster, other))
   if (fork !== undefined) {
     const merge = await draftOf(

@@ -1,8 +1,16 @@
 /**
- * Recognises the undo of a delete in a collection with a codec. Ada deletes a guest's door code by
- * mistake, and puts it back. A put that names no expiry would make that code permanent, so it is
- * refused (`named-expiry.ts`). For that, a page remembers a checksum of each expiring value that it
- * has just deleted. A data type remembers the whole entry (`../../crdt/deleted-entries.ts`).
+ * Keeps the undo of a delete from making an expiring value permanent. Say that a guest's door code
+ * expires on Sunday. Ada deletes it by mistake, and puts the same value back without naming an
+ * expiry. The entry is empty by then, so her put looks like a new value that never expires.
+ *
+ * So a page remembers the checksum and the expiry of each expiring value that it has just deleted.
+ * If the same value is soon put under the same key, this memory reports the old expiry. The caller
+ * then refuses the put, unless Ada names an expiry (`mustNameExpiryOfUndo` in `named-expiry.ts`).
+ * Any other put is let through.
+ *
+ * A collection stores its values either by a *codec*, which is the app's own encoding to bytes, or
+ * as a *data type*, which is a CRDT. This file is for codecs. For a data type, the page remembers
+ * the whole deleted entry elsewhere (`../../crdt/deleted-entries.ts`).
  */
 import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -22,7 +30,12 @@ interface Deleted {
 export class CodecUndo {
   readonly #deleted = new RecentMap<string, Deleted>(editedEntriesMax)
 
-  /** The format of the entry under `key`, with this memory. */
+  /**
+   * Adds this memory to a *format*, the object through which a collection turns an entry's siblings
+   * into a value, and a value into bytes (`formats.ts`). The result serves the entry under `key`.
+   * Its `noteDelete` is called with the siblings that a delete removes. Its `expiryOfUndone`
+   * returns the old expiry if a put of `value` undoes that delete.
+   */
   of<Value>(
     key: readonly string[],
     format: Format<Value>,
@@ -33,6 +46,7 @@ export class CodecUndo {
     return {
       ...format,
       noteDelete: siblings => {
+        // This is 0 if the value never expires. Such a delete only clears what was remembered.
         const expiresAtMs = keptExpiryMs(siblings)
         if (hasValue(siblings)) this.#deleted.take(JSON.stringify(key))
         if (expiresAtMs === 0) return

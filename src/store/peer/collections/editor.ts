@@ -1,7 +1,9 @@
 /**
- * Optimistic updates of entries. An edit is shown within its call (`mirror/edits.ts`), and then
- * written by a call of the running peer. This file chooses the *basis*, which is the value that the
- * edit is applied to:
+ * Optimistic updates of a collection's entries. An edit is shown at once, before its call returns
+ * (`mirror/edits.ts`). It is then written by the *running peer*, the engine that has the storage
+ * and the network, which may be in another tab (the leader).
+ *
+ * This file chooses the *basis*, which is the value that the edit is applied to:
  *
  * - `fresh`: what this tab shows, if that is up to date or the device knows that it is offline.
  * - `early`: what this tab shows although it may be stale, as just after a start. A text field that
@@ -12,6 +14,11 @@
  * - `read`: in any other case, what the running peer reads.
  *
  * What others have written meanwhile is merged with the result, like any concurrent write.
+ *
+ * An edit is *final* once the bytes that it will write are known. Only then may a later edit build
+ * on it. With the basis `fresh` or `early`, it is final at once. A put with the basis `read` is
+ * shown at once too, but only as a preview. Its bytes depend on the siblings that it replaces, so
+ * they are *recomputed* when the running peer has read those.
  */
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -78,7 +85,9 @@ export class Editor {
     // A caller who names a read quorum wants the edit applied to that quorum's answer.
     const isOptimistic = !request.named.includes('r')
     const shown = this.#shownForEdit(edit, request, isOptimistic && !change.isPut)
-    // A put of a record that the screen shows is an edit of that record, like an update.
+    // A put is *blind* if it does not build on the value that is shown. The exception is a put over
+    // a shown value of the data type `record` (an object with fields) or `map`. It writes only the
+    // fields that differ from the shown value, and so is treated like an update.
     const isBlind = change.isPut && !takesPutOn(format, shown?.siblings ?? [])
     const basis = isOptimistic ? this.#basisOf(edit, shown, isBlind) : 'read'
     const write = new EntryWrite({
@@ -96,19 +105,23 @@ export class Editor {
       sibling: (value, beside) => this.sibling(value, beside, request.expiresAtMs),
       isExpired: () => this.#msUntilExpiry(request) <= 0
     })
-    // An update may need this put's final value early: Ann adds a task, and types its title while
-    // the put still waits for the owners.
+    // Ann adds a task by a put, and types its title while that put still waits for the owners. Her
+    // update can build only on a final edit, so `finalizeNow` lets it make the put final at once.
     if (change.isPut && isOptimistic) edit.finalizeNow = write.finalizeNow
     const optimisticBytes = write.applyLocally(basis)
     // The optimistic result goes along with the call, so that the leader tab can write it if this
-    // tab closes. That is unsafe while an earlier edit of the key is not final: Ann puts twice, her
-    // first put is recomputed, and the optimistic result of the second could lose to it.
+    // tab closes. That is unsafe while an earlier edit of the key is not final.
+    //
+    // Say that Ann puts "tea" and then "coffee". The optimistic "coffee" replaces only the preview
+    // of "tea". Then "tea" is recomputed, and becomes a write that this "coffee" has never seen. A
+    // merge would take the two as concurrent, and "tea" could win although Ann put it first.
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
       : shown && optimisticBytes && shownEdit(optimisticBytes, shown.siblings, request)
     const waitPolicy = waitPolicyOf(change, basis, asShown)
-    // A server may have rendered siblings into the page that the running peer has never received.
-    // The request must name those, or the write would not supersede them.
+    // With server-side rendering, the page arrives with entries that the web server has read. So
+    // the screen can show siblings that the running peer has never received. The request must name
+    // those siblings, or the write would not supersede what the user has seen.
     const rendered = renderedAmong(write.base)
     const call = (): Promise<PutResult> =>
       this.#send(
@@ -298,7 +311,16 @@ export class Editor {
     return this.#edits.shown(key)
   }
 
-  /** Chooses the basis, and records in `edit.isEarly` whether it may be stale. */
+  /**
+   * Chooses the basis, and records in `edit.isEarly` whether it may be stale. It goes by three
+   * flags of the shown entry:
+   *
+   * - `isKnown`: this tab knows the entry's state, and no earlier edit of it has yet to become
+   *   final.
+   * - `isEditable`: that state is up to date, or the device knows that it is offline.
+   * - `isOnScreen`: the user sees this very entry. One that a list merely lacks does not count,
+   *   since it may be yet to arrive.
+   */
   #basisOf(edit: PendingEdit, shown: ShownEntry | undefined, isBlind: boolean): Basis {
     if (shown === undefined) return 'read'
     if (this.#isFresh(shown)) {
@@ -347,12 +369,17 @@ export class Editor {
 }
 
 /**
- * Decides whether the running peer reads the owners before it writes (`requests/edit-basis.ts`). An
- * edit of a fresh value gains nothing by waiting.
+ * Decides whether the running peer reads the owners before it writes (`requests/edit-basis.ts`):
  *
- * An early edit is on the screen already, and a reload during the wait must not lose it. So it
- * waits only if its shown result (`asShown`) can be stored on the device meanwhile, as a *draft*.
- * Otherwise it is written at once, although its basis may be stale.
+ * - `'never'`: it writes at once. An edit of a fresh value gains nothing by waiting.
+ * - `'drafted'`: it waits, and meanwhile stores the shown result (`asShown`) on the device as a
+ *   *draft*. This is for an early edit, which is on the screen already, so that a reload during the
+ *   wait does not lose it. Without `asShown` there can be no draft, so an early edit is then
+ *   written at once, although its basis may be stale.
+ * - `'always'`: it waits, also for a connection that is still being made. This is for an update,
+ *   whose function needs the present value.
+ * - `'if-known'`: it asks the owners if it is connected. But it waits for a connection only if the
+ *   device knows an earlier write of the key. So the put of a new entry is not held up.
  */
 function waitPolicyOf(
   { isPut, isUrgent }: ValueChange<unknown>,

@@ -3,9 +3,14 @@
  * a member that stores every key, as a browser in a group does.
  *
  * A full replica acknowledges its own writes. So when the outbox is done with a write, and calls it
- * "delivered", the write may be only on this peer's disk. A full replica keeps no hints for absent
- * members either. Instead it has *dirty bits*, which say for all its writes together whether
- * another member, or a server, still lacks any (`dynamo/protocol/serverless/unshared-writes.ts`).
+ * "delivered", the write may be only on this peer's disk. Hints do not reveal that, because a full
+ * replica makes none for the members who are absent during a write. Instead it has two *dirty
+ * bits*, each for all its writes together (`dynamo/protocol/serverless/unshared-writes.ts`). One is
+ * set while some write may have reached no other member, and one while some write may have reached
+ * no server.
+ *
+ * A full replica can still have some hints. It gets one when it does try to hand a copy to a member
+ * who then fails to store it, as can happen while this peer leaves the group.
  */
 import { none } from '../../../dynamo/core/containers/short-list.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -29,6 +34,10 @@ export class GroupHolders implements Holders {
     return this.#isServer || (this.#hasServers && this.#peer.unshared.areAllOnServer)
   }
 
+  /**
+   * True if a delivered write may have no acknowledgement but this device's own, and so would be
+   * lost with its storage. It is false on a server, which is expected to keep its disk.
+   */
   get hasSelfAcknowledged(): boolean {
     return !this.#isServer && !this.areAllShared
   }
@@ -65,17 +74,22 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * True for every key while a dirty bit is set, because the bit does not say which keys it is for.
+   * True if no other peer may have this key's copy. While `hasSelfAcknowledged` is true, that holds
+   * for every key, because a dirty bit does not say which keys it is for.
    */
   mayBeOnlyHere(key: Uint8Array): boolean {
     return this.#peer.hints.holds(key) || this.hasSelfAcknowledged
   }
 
   /**
-   * Counts the keys that might be lost with this storage. Any other member may have deleted its
-   * data since it was last seen. So the copies are safe only once this peer has left, and has
-   * handed them to its *heirs*, the members who stay. After that, only the copies with a hint are
-   * at risk. The writes that this peer is still coordinating always count.
+   * Counts the keys that might be lost if this storage were deleted.
+   *
+   * Until this peer has left the group, that is every key. Ben may have had all of them last week,
+   * but he may have deleted his data since. When this peer leaves, it hands its copies to its
+   * *heirs*, the members who stay. They confirm the copies during that departure, so their word is
+   * recent. After that, only the copies with a hint are at risk, since no heir may have them.
+   *
+   * The writes that this peer is still coordinating always count.
    */
   keysAtRisk(): number {
     const { departure, index, hints, coordinator } = this.#peer

@@ -13,7 +13,9 @@
  * - A new entry can replace earlier ones of its key (`coalescing.ts`). The commit that stores its
  *   row also deletes theirs.
  * - The entries of a batch are stored together. Entries that must share a commit are a *group*.
- * - An entry is stored with its `callRecords`, which deduplicate its calls (`taken-calls.ts`).
+ * - An entry is stored with its `callRecords` (`taken-calls.ts`). They name the call that has made
+ *   the entry, and the calls of the entries that it has replaced. A tab repeats its unanswered
+ *   calls when another tab becomes the leader, and these records tell the new leader to skip them.
  *
  * While many puts are in flight, as in an import, a row is written only after a delay
  * (`DelayedRows`), by which time it is often no longer needed.
@@ -118,9 +120,14 @@ export class OutboxRows {
   }
 
   /**
-   * Loads each entry's second row, if it has one (`change-row.ts`). The first row has the whole
-   * value. The second says which part of it the user has changed, which is needed if the servers
-   * reject the whole value. A second row whose entry is gone is deleted.
+   * Loads each entry's second row, if it has one (`change-row.ts`). A second row whose entry is
+   * gone is deleted.
+   *
+   * The first row has the whole value, which may contain the edits of others. The second says which
+   * part this user has changed. Say that Ben marks a job as done, and his value also has a price by
+   * Ada that the servers have lost. They reject his write, because he may not set prices. The
+   * second row lets his device apply only his own change to the servers' value, and send that
+   * instead.
    */
   async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
     const { storage } = this.#dependencies
@@ -217,10 +224,14 @@ export class OutboxRows {
       ...this.takeReplaced(earlier),
       ...(isOnDisk ? [earlier] : [])
     ]
-    // `later` can be among the entries that `earlier` had replaced. Say that entry A is being sent,
-    // and the caller retries the same write in a way that bypasses the outbox's queue. That retry,
-    // B, is acknowledged first, and replaces A. Then A is acknowledged, and replaces B. So A
-    // inherits all that B had replaced, which includes A. It must not delete its own row.
+    // `later` takes over the rows that `earlier` was to delete, and its own row can be among them.
+    // Say that entry A is being sent, and its caller retries the write under the same request id,
+    // with the option `w`. Such a call does not wait in the outbox. It is sent directly, and
+    // becomes an entry B only when it is acknowledged.
+    //
+    // An acknowledged entry replaces every other attempt of its request (`acknowledgements.ts`). So
+    // if B is acknowledged first, it replaces A. When A's acknowledgement arrives too, A replaces
+    // B, and takes over B's task of deleting A's row. This filter drops that task.
     const others = all.filter(entry => entry !== later)
     this.#clearDirty(earlier)
     if (others.length > 0) this.#replaced.set(later.number, others)
@@ -320,6 +331,7 @@ export class OutboxRows {
       'the commit that stores an entry does not delete it'
     )
     const operations = this.#operationsOf(entry, hasRow)
+    // `false` is `hasRow`, so the rows of the replaced entries are deleted.
     for (const other of replaced) operations.push(...this.#operationsOf(other, false))
     return { entry, hasRow, replaced, operations }
   }

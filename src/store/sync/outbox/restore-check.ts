@@ -2,8 +2,13 @@
  * A device's recovery after the servers were restored from a backup, which lacks the latest writes.
  * The device *retains* its acknowledged writes for that case (`retention.ts`). The *check* reads
  * the key of each retained write, whether or not a screen shows it, and resends what the owners
- * lack. Then it resubmits the lost actions from the *journal*, which is the device's log of its
- * acknowledged actions (`journal.ts`). `recovery.md` has the steps, under "After a restore".
+ * lack. `recovery.md` has the steps, under "After a restore".
+ *
+ * Then the check looks for lost *actions*, which are requests to the app's back end. A device sends
+ * an action by writing it to a key, its inbox. The back end writes its *answer* under another key,
+ * and the device then removes the action from the inbox. The *journal* is the device's log of its
+ * acknowledged actions (`journal.ts`). Those that the owners have neither in the inbox nor answered
+ * are lost, and are resubmitted.
  *
  * A server reports a restore in its hello, with the time of the restore (`atMs`) and of the backup
  * (`backupAtMs`). A device may also find that its cluster was *rebuilt*: it meets a new cluster of
@@ -102,9 +107,16 @@ export class RestoreCheck {
 
   /**
    * True while the other devices are probably resending too. A rejected write is then retried as it
-   * is, and not rebased. Say that Cleo has added a report to a job, Ben has then closed the job,
-   * and the restore has lost both writes. If his write were rebased at once, it could close the job
-   * before her device has resent the report, and her report would be refused.
+   * is, and not rebased.
+   *
+   * Say that Cleo has added a report to a job, Ben has then closed the job, and the restore has
+   * lost both writes. Ben's write carries the job's whole value, including her report. If it
+   * arrives first, the server sees him adding a report, which his role forbids, and rejects it. A
+   * rebase would close the job without the report, and Cleo's write would then be refused because
+   * the job is closed.
+   *
+   * An unchanged retry cannot do that harm. It is rejected for as long as the report is missing.
+   * Once Cleo's write is back, all that his write changes is to close the job, and it passes.
    */
   get areOthersResending(): boolean {
     return this.#dependencies.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
@@ -241,6 +253,8 @@ export class RestoreCheck {
   ): void {
     const { sender, entries } = this.#steps
     if (receipt === undefined || receipt !== entry.receipt || !entries.contains(entry)) return
+    // `mayHaveLost` selects the retained writes from between the backup and the restore, and errs
+    // towards "lost". Nothing can be read here to confirm that, so the exact `isLostIn` must agree.
     const isLost = this.mayHaveLost(entry) && isLostIn(restore, receipt.wallMs)
     if (!isLost || this.#mayRead(entry)) return
     this.#outbox.delivered.missingAtOwners(entry, receipt)
@@ -255,10 +269,11 @@ export class RestoreCheck {
     const { protocol, random, clock } = this.#dependencies
     const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
-      // The journal reads the key of each action's answer. If the restore has lost an answer, a
-      // watch on this device still shows it for some seconds. If the action were resubmitted now,
-      // the page would take that old answer for the new one, and remove the action. So the read
-      // counts as failed, and is repeated until the local view has dropped the old answer too.
+      // The journal calls this function to read each action's answer from the owners. If the
+      // restore has lost an answer, a watch on this device still shows it for some seconds. If the
+      // action were resubmitted now, the page would take that old answer for the new one, and
+      // remove the action from the inbox. So the read counts as failed (`undefined`), and is
+      // repeated until the local view has dropped the old answer too.
       const known = record?.siblings.length === 0 ? await this.#outbox.view?.find(key) : undefined
       if (known !== undefined && known.confirmed.siblings.length > 0) return undefined
       return record && entries.onTop(key, record)
@@ -338,10 +353,14 @@ export class RestoreCheck {
 }
 
 /**
- * Returns true if the time lies in a span that the restore has lost. The spans are pairs of start
- * and end. Unlike `mayHaveLost`, this allows no margin. Say that Ben made an edit just before the
- * backup, and was then removed from his team. With a margin, that edit would be reported as lost,
- * although the backup has it.
+ * Returns true if the time lies in a span whose writes the servers have lost. Each restore loses
+ * the span from its backup to the restore itself. There may have been several restores in quick
+ * succession, and the writes between their spans have survived. The list is flat, as in `[start,
+ * end, start, end]`, and a last span without an end is open.
+ *
+ * Unlike `mayHaveLost`, this allows no margin. Say that Ben made an edit just before the backup,
+ * and was then removed from his team. With a margin, that edit would be resent and shown to him as
+ * refused, although the backup has it.
  */
 function isLostIn({ lostSpansMs: times = [] }: Restore, timeMs: number): boolean {
   return times.some(
