@@ -34,14 +34,15 @@ const createPeer: CreatePeer = async options =>
  * The page's peer for this cluster and storage; `undefined` until it has started, and on a server.
  * A failed start goes to the error boundary.
  *
- * The options of the first call count, but tickets are fetched with the `ticket` function of the
- * latest render. A peer that no component uses any more fetches no ticket, and stops once it has
- * sent its writes. It waits ten seconds at most, and the rest is sent when that storage is next
- * opened.
+ * Components that name the same cluster and storage share one peer. It starts with the options of
+ * the first call, but tickets are fetched with the `ticket` function of the latest render. A peer
+ * that no component uses any more fetches no ticket, and stops once it has sent its writes. It
+ * waits ten seconds at most, and any writes that remain are sent when that storage is next opened.
  *
- * When the peer stops, the component renders again with the stopped peer. After `forget`, no new
- * peer starts until all components that use this one have gone, so that opening a dialog does not
- * fetch the data again. Unmount them, or pass `undefined`, until the next login.
+ * When the peer stops, the component renders again with the stopped peer. After `peer.forget()` has
+ * deleted the device's data, no new peer starts while any component still uses the old one.
+ * Otherwise a component that mounts later, such as a dialog, would download the data again. So
+ * unmount those components, or pass `undefined`, until the next login.
  *
  * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
  */

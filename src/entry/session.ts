@@ -24,15 +24,15 @@ export type {
 
 /**
  * Opens the data of the user who is logged in, and resolves to `undefined` if nobody is. Offline it
- * opens as the last user, unless it was told that this login has ended. Without such a user it
- * needs the app server, and otherwise rejects with `ERR_NETWORK`. Its type argument is the type of
- * the back end's actions. Sessions open only in a page.
+ * opens the data of the last user, unless the device has learned that this user's login has ended.
+ * If there is no such user and the app server cannot be reached, it rejects with `ERR_NETWORK`. The
+ * type argument is the type of the back end's actions. Sessions open only in a page.
  *
  * For several apps on one origin, give each page its own `url`, `join` and `files`, such as
  * `/shop/mesh/session`, `/shop/mesh` and `/shop/mesh/files`. Each app then has its own login and
- * databases, also with the same `cluster`. But scripts of one origin can read each other's storage,
- * and a copy that you restore from a backup counts as the same app. So give an untrusted app, or a
- * copy for testing, an origin of its own.
+ * databases, even with the same `cluster`. But scripts of one origin can read each other's storage,
+ * and a copy of an app that you restore from its backup counts as the same app. So give an
+ * untrusted app, or a copy for testing, an origin of its own.
  *
  * @example const opened = await openSession()
  */

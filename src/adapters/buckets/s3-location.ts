@@ -11,7 +11,10 @@ export type Variable = (name: string) => string | undefined
 /** Tells a URL from a path. A scheme has two or more characters, so that `D:` is a path. */
 export const isUrl = (place: string): boolean => /^[a-z][a-z\d+]+:/i.test(place)
 
-/** Matches the scheme of `s3://BUCKET/FOLDER`, unless a user name or a password follows it. */
+/**
+ * Matches the scheme of `s3://BUCKET/FOLDER`, unless a user name or a password follows it. Such a
+ * URL keeps its scheme, and is then refused as invalid.
+ */
 const s3Scheme = /^s3:\/\/(?=[^/@]+(\/|$))/
 /** Matches an HTTP URL without credentials, a query or a fragment. */
 const plainHttpUrl = /^https?:\/\/[^/@?#]+(\/[^?#]*)?$/

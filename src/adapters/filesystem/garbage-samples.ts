@@ -1,7 +1,8 @@
 /**
- * Estimates where in the key space the bytes of deleted rows lie, for `garbage-compactor.ts`. One
- * key is sampled for every `stepBytes` bytes that deletes and overwrites free. The samples in a key
- * range then estimate its garbage, in bounded memory.
+ * Estimates where in the key space the bytes of deleted rows lie, for `garbage-compactor.ts`. The
+ * class adds up the bytes that are freed when a row is deleted or overwritten. At every `stepBytes`
+ * of them, it takes that row's key as a sample. The samples in a key range then estimate its
+ * garbage, in bounded memory.
  */
 import { compareBytes } from '../../dynamo/core/bytes/bytes.ts'
 

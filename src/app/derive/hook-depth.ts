@@ -25,8 +25,9 @@ const recordKey = (entry: EntryKey, dot: string): string =>
   `${reservedKeys.derived}depth:${digestOf([entry, dot])}`
 
 /**
- * The server keeps a set with the names of the collections that have hooks. If that set also has
- * this name, the writes of `collection` get depth records.
+ * The name that turns on depth records for the writes of `collection`. Servers already have a set
+ * with the names of the collections that have hooks (`app/jobs/hooked.ts`). To ask for depth
+ * records, a back end adds this name, such as `orders:depth`, to the same set.
  */
 export const tracedName = (collection: string): string => `${collection}:depth`
 
@@ -40,6 +41,7 @@ export function tracedNames(
   return [...traced].map(tracedName)
 }
 
+/** The record that stores the depth of `write`. It is committed together with that write. */
 export function depthRecord(entry: EntryKey, write: AcceptedWrite, depth: number): CompanionWrite {
   return {
     key: utf8(recordKey(entry, formatDot(write.written.dot))),

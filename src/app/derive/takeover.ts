@@ -22,8 +22,8 @@ interface Contender {
 }
 
 /**
- * The registry has the calls by peer and by output lists, the latest last. It is global, because
- * bundles may have several copies of this file.
+ * For each peer, the registry groups the calls of `derive` by the lists that they write. Each group
+ * is in the order of the calls. It is global, because bundles may have several copies of this file.
  */
 const registryKey = Symbol.for('dynamesh.derivations.2')
 type Registry = WeakMap<Peer, Map<string, Set<Contender>>>
@@ -66,7 +66,10 @@ function followLatest(contenders: ReadonlySet<Contender>): void {
   }
 }
 
-/** Stops a derivation. The result keeps none of its sources in memory. */
+/**
+ * Stops a derivation, and returns a stand-in with its last metrics. The stand-in does not refer to
+ * the derivation, so the source data that the derivation holds can be garbage-collected.
+ */
 function paused(derivation: Derivation): Derivation {
   const [metrics, stopped] = [derivation.metrics(), derivation.stop()]
   const message =

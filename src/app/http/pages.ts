@@ -9,14 +9,14 @@ import { bytesIn } from './json-bytes.ts'
 import { jsonReply, type Reply } from './replies.ts'
 import { Rows, type Listing } from './rows.ts'
 
-/** Items that are read at a time, and the bytes of values with which a step ends early. */
+/** A step reads up to `stepItems` items, and ends early once their values have `stepBytes`. */
 export const stepItems = 32
 export const stepBytes: number = 1024 * 1024
 const limitDefault = 100
 const limitMax = 1000
 /**
- * A page ends when it has read this many bytes of values, even if none of them has become a row of
- * the reply.
+ * A page ends when it has read this many bytes of values, however small the JSON that the reply
+ * shows for them.
  */
 const readBytesMax = 8 * stepBytes
 
@@ -41,9 +41,9 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     if (steps.length > 0) call.charge(1, 0)
     const step = await readStep(call, listing, rows, next, Math.min(itemsLeft, stepItems))
     steps.push(step)
-    // A step may return fewer items than it asked for. If its limit on bytes has ended it, only
-    // those items count. Otherwise it counts as a full step all the same, so that a page takes a
-    // bounded number of steps.
+    // A step that has reached `stepBytes` is charged only the items that it has returned. Any other
+    // step is charged `stepItems`, even if it has returned fewer. Otherwise short steps could use
+    // up the page's limit so slowly that their number had no bound.
     itemsLeft -= step.bytes >= stepBytes ? step.items : stepItems
     readBytes += step.bytes
     next = step.next
@@ -56,8 +56,9 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     unreadable: rows.unreadable(listing),
     next: next === undefined ? null : call.target.with(bound, next),
     from,
-    // A page is not whole if it began in the cache (`'kept'`) and ended at the owners, because its
-    // last steps are then newer than its first.
+    // `'kept'` means that a step was answered from this peer's cache, because the owners were out
+    // of reach. If the owners have answered the last step after that, the page joins an older state
+    // of the list to a newer one, so it is not called whole.
     isWhole: steps.every(({ isWhole }) => isWhole) && steps.at(-1)?.from === from
   })
 }
@@ -79,9 +80,10 @@ async function readStep(
   const range = {
     ...options,
     [bound]: start,
-    // `isWhole` says that no item is missing. A cache may have each step's items as of another
-    // moment, and lack what was added in between. So each step passes the bounds of the first one,
-    // and the cache judges `isWhole` for all steps so far.
+    // `isWhole` says that no item is missing. Say that the cache got the items of step 1 on Monday,
+    // and those of step 2 on Friday. Each is complete by itself, but step 1 lacks an item from
+    // Wednesday. With `firstPage`, the cache reports `isWhole` only if all steps so far are
+    // complete as one range.
     firstPage: { from: options.from, to: options.to },
     limit: itemsMax,
     bytesMax: stepBytes,

@@ -1,8 +1,8 @@
 /**
  * Runs an app's background work for `testApp`: its jobs, its *hooks* (the app's functions that are
  * called when an entry changes), and its derived lists. A test calls `settled` to wait until that
- * work is done. It calls `advanceClock` to move the jobs' clock forward, which stops at each job
- * that falls due on the way, and lets it run.
+ * work is done. It calls `advanceClock` to move the jobs' clock forward. The clock pauses at each
+ * job that falls due on the way, until that job has run.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
@@ -52,8 +52,9 @@ export function testBackground(
       while ((await worker?.isSettled()) === false) await pause(realEnvironment, pollMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
-    // Last, it waits for the history's recorder, which deletes a new record again if its entry has
-    // been erased.
+    // After the history has recorded a change, it checks in the background whether the entry's team
+    // or user was erased, and if so deletes that record. A test must see the result of those
+    // checks.
     while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realEnvironment, pollMs, signal)
   }
 

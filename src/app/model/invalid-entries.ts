@@ -1,8 +1,8 @@
 /**
  * Warns the operator when a user edits an entry that already breaks its schema. Unless the
- * collection has `strictSchema`, the server accepts an edit that leaves an old fault as it is. A
- * rule across several fields, such as "the start is before the end", may then not hold for that
- * entry.
+ * collection has `strictSchema`, the server accepts an edit that leaves an old fault as it is. But
+ * a schema may check a rule across several fields, such as "the start is before the end", only when
+ * each field is valid. So an entry with an old fault may break such a rule unnoticed.
  */
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { textOf } from '../../store/support/text.ts'

@@ -6,9 +6,10 @@
 const id = 'dynamesh-rendered'
 
 /**
- * Returns an HTML element with any JSON, such as the results of `renderedEntries`. No text in it can
- * end the element, or act as a pattern of `replace`. It does not run, so a content security policy
- * need not allow it.
+ * Returns an HTML element with any JSON, such as the results of `renderedEntries`. The JSON is
+ * escaped, so no text in it can end the element. `$` is escaped too, so you can insert the result
+ * into a template with `String.replace`. The browser does not run the element, so a content
+ * security policy need not allow it.
  *
  * @example const html = renderedScript({ title: '</script>' })
  */
@@ -23,7 +24,7 @@ export function renderedScript(data: unknown): string {
 
 /**
  * Returns what `renderedScript` has put into this page, or `undefined`. It removes the element, so
- * that the document has no rows after a sign-out. Call it once.
+ * that the user's data does not stay in the document after a sign-out. Call it once.
  *
  * @example const data = takeRendered()
  */

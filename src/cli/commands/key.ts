@@ -1,4 +1,7 @@
-/** `dynamesh key`: makes the key of a cluster with an authority. */
+/**
+ * `dynamesh key`: makes the key pair that signs a cluster's tickets. Its public half is called the
+ * *authority*, and peers verify tickets with it.
+ */
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { createKey } from '../../platforms/nodejs/authority.ts'
@@ -36,8 +39,8 @@ export const keyCommand: Command = {
         created = false
       }
     )
-    // Once the authority is printed, peers may be set up with it, so a power cut must not take the
-    // file's name away.
+    // Once the authority is printed, peers may be set up with it, so the key must survive a power
+    // cut. Flushing the file is not enough: its entry in the folder must be on the disk too.
     await syncFolder(dirname(path))
     const { authority } = await readKeyFile(terminal, file)
     await terminal.print(

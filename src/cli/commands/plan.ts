@@ -69,7 +69,10 @@ export const planCommand: Command = {
   }
 }
 
-/** The change that the arguments describe; `undefined` means the queried peer itself. */
+/**
+ * The change that the arguments describe. `join` is the number of new peers, and the lists name
+ * peers. `undefined` in a list stands for the peer that the command asks, as in a bare `leave`.
+ */
 interface ChangeWords {
   readonly join: number
   readonly leave: readonly (string | undefined)[]

@@ -20,7 +20,8 @@ export async function serveEachLink(
 ): Promise<void> {
   const relays = givenRelays.length > 0 ? givenRelays : undefined
   // The *copy* is this server's always-on replica of the group. It follows the group's moves, and
-  // `open` gives the peer for the current link.
+  // `open` gives the peer for the current link. When the group moves, the copy stops that peer.
+  // `ERR_CLOSED` is the reason of such an orderly stop, so it resolves `moved`.
   const copy = await followingCopy({ folder, peerOptions, relays, createPeer })
   try {
     for (let hasMoved = true; hasMoved;) {

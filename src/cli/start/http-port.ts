@@ -37,7 +37,10 @@ export interface HttpPort {
 }
 
 export interface OpenHttpPort {
-  /** Stops taking requests, lets `settle` finish those in flight, and sends their answers. */
+  /**
+   * Stops taking requests, and then calls `settle`, which stops the peer and so ends the requests
+   * in flight. Their answers are sent before the connections close.
+   */
   close(settle: () => Promise<void>): Promise<void>
 }
 
@@ -115,7 +118,7 @@ async function listening(
     requestTimeout: requestTimeoutMs,
     connectionsCheckingInterval: headersTimeoutMs
   }
-  // The longest context must fit into a header.
+  // A request passes the context of its last read in a header, so the longest context must fit.
   const server = createServer({ ...limits, maxHeaderSize: 2 * contextTokenBytesMax }, listener)
   server.maxConnections = connectionsMax
   await once(server.listen(port, host), 'listening').catch((error: unknown) => {

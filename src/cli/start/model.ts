@@ -21,7 +21,8 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
   return peer => {
     const { counts } = enforceRules(namesUnder, peer, rules, onError)
     // The app's hooks run in its back ends. This server only records the changes of the collections
-    // that have a hook, for the back ends to process.
+    // that have a hook, for the back ends to process. It records the entries' history too, whose
+    // size is added to `counts`, the byte counters of the quotas.
     if (rules.model !== undefined) captureForBackEnds(peer, rules.model, counts)
   }
 }

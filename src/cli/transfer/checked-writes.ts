@@ -1,7 +1,7 @@
 /**
- * Spools the writes that the first, checking pass of an import has prepared to a temporary file,
- * for the second pass to send. Preparing them again would take a fifth of the import's time. The
- * file only saves time, so a full disk is no error.
+ * An import has two passes. The first checks the input and prepares the writes, and the second
+ * sends them. In between, this class spools the writes to a temporary file. Preparing them again
+ * would take a fifth of the import's time. The file only saves time, so a full disk is no error.
  */
 import { open, type FileHandle } from 'node:fs/promises'
 import { deserialize, serialize } from 'node:v8'

@@ -27,7 +27,7 @@ export function joinBackup({ files, entries }: BackupParts): Blob {
   return new Blob([`${firstLine}\n`, ...named, '\n', entries], { type: 'application/octet-stream' })
 }
 
-/** Also takes a backup of `peer.export()`, which has only entries. */
+/** Splits a backup file. The plain output of `peer.export()` is accepted too, and has no files. */
 export async function splitBackup(backup: Blob): Promise<BackupParts> {
   const files = new Map<string, Blob>()
   const first = await lineAt(backup, 0)

@@ -29,8 +29,10 @@ export function useEarlyRows<Value>(
   const rows = rendered && earlyRows(rendered)
   const isOutdated = rendered !== undefined && outdatedRows.has(rendered)
   // Say that two components show the same rendered rows, and one of them gets its first read a
-  // moment earlier. That sets `isReplaced`. The other must not go blank meanwhile, so it keeps the
-  // rows that it has on screen until its own read.
+  // moment earlier. It sets `isReplaced`, which says that the peer's data has replaced these rows.
+  // The other component must not go blank meanwhile, so it keeps the rows that it has on screen
+  // until its own read. The same holds for *outdated* rows, which the server read before a change
+  // that this page has already shown.
   const onScreen = useRef<typeof rows>(undefined)
   // The arguments are the subscription, the value in the browser, and the value on the server.
   const shown = useSyncExternalStore(
@@ -51,12 +53,13 @@ export function useEarlyRows<Value>(
 
 /**
  * `put`, `update` and `delete` of a collection with a data type, for a page that a server has
- * rendered. Without a peer, an edit is shown at once by the hooks that have the same `initial`, and
- * is written when the peer is there. The result is the same object in each render.
+ * rendered. While `peer` is `undefined`, an edit waits in memory, and is written when the peer is
+ * there. Hooks such as `useEntries` show the edit at once, if you give them the same rendered rows
+ * as `initial`. The result is the same object in each render.
  *
- * An edit that waits is written also if its component has gone by then, and also offline. Up to 500
- * edits can wait. The function of an `update` is called a second time if the entry has changed
- * meanwhile.
+ * An edit that waits is written even if its component has unmounted by then, or the device is
+ * offline. Up to 500 edits can wait. The function of an `update` is called a second time if the
+ * entry has changed meanwhile.
  *
  * @example const { update } = useEdits(peer, () => items, undefined)
  */

@@ -47,7 +47,8 @@ export class DocPart {
     // A failure is published once for each error, so that subscribers are not told of it again.
     if (error === undefined) this.#work.set(this.#saver.hasUnsaved ? saving : noWork)
     else if (this.#work.snapshot().problems[0]?.error !== error) this.#work.set(this.#failed(error))
-    // Edits that could not be saved go on counting after their editor has been closed.
+    // `signal` aborts when the document's sync ends, as when its editor is closed. The part is
+    // removed only once it has nothing to report, so edits that could not be saved go on counting.
     if (signal.aborted && this.#work.snapshot() === noWork) this.#remove()
   }
 

@@ -12,7 +12,10 @@ export interface DocEnvironment {
   randomBytes(count: number): Uint8Array
   /** The size of one item of the log. A larger update is cut into parts. */
   readonly partBytesMax: number
-  /** How many saves are merged into one item of the log while the device is online. */
+  /**
+   * Each update is saved at once, by merging it into the log's latest item. While the device is
+   * online, an item takes at most this many saves, and then a new item begins.
+   */
   readonly savesPerItem: number
   /** A compaction is due when it would replace this many records. */
   readonly recordsPerCompaction: number

@@ -25,8 +25,8 @@ export async function openPort(
   )
   // Without mailboxes, each connection serves one small request. With mailboxes, a connection
   // serves many, and an upload on a slow link may take minutes. So the timeout for a whole request
-  // is off, and the mailboxes' routes time a body by its progress. The headers keep their timeout,
-  // and any other route closes its connection.
+  // is off, and the mailboxes' routes time a body by its progress. The timeout for the headers
+  // stays on. A route that is not a mailbox's closes the connection after its answer.
   if (settings.mailboxes === undefined) server.maxRequestsPerSocket = 1
   else server.requestTimeout = 0
   server.timeout = requestTimeoutMs
@@ -40,9 +40,10 @@ export async function openPort(
 }
 
 /**
- * Limits the TCP sockets, in total and for each address. The relay's settings limit the connected
- * peers. These limits allow all sockets of those peers, plus a margin for sockets that are not
- * admitted yet (*strangers*). So a full relay can still accept a socket and say that it is full.
+ * Limits the TCP sockets, in total and for each address. The relay's settings give a maximum of
+ * connected peers. The limits on sockets are derived from that: they allow all sockets of so many
+ * peers, plus a margin for sockets that are not admitted yet (*strangers*). So a full relay can
+ * still accept a socket and say that it is full.
  */
 function limitSockets(server: Server, { limits, proxies, mailboxes }: RelaySettings): void {
   const isProxy = amongProxies(proxies)

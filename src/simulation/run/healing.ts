@@ -8,7 +8,10 @@ import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Effect } from '../../dynamo/protocol/machine/effect.ts'
 import { linkFaultKinds, type FaultKind } from '../faults/fault-kinds.ts'
 
-/** `hints`: hinted handoff only. `reads` adds read repair to it; `exchanges` adds anti-entropy. */
+/**
+ * Every run has hinted handoff, and `hints` has nothing else. `reads` also has read repair,
+ * `exchanges` also has anti-entropy, and `everything` has all three.
+ */
 export type Healing = 'everything' | 'exchanges' | 'reads' | 'hints'
 
 const choices: readonly Healing[] = [
@@ -21,9 +24,9 @@ const choices: readonly Healing[] = [
 ]
 
 /**
- * Faults that hinted handoff alone must repair: no hint is lost or refused. Peers may leave but not
- * join. If Ben's server joins while Ada's write is in flight, the write may miss that new owner, and
- * only anti-entropy would bring it there.
+ * The faults of a run with only hinted handoff. None of them loses a hint, or makes a peer refuse
+ * one. The list has `leave`, but no fault that adds a peer. If Ben's server joins while Ada's write
+ * is in flight, the write may miss that new owner, and only anti-entropy would bring it there.
  */
 const curedByHints: ReadonlySet<FaultKind> = new Set<FaultKind>([
   ...linkFaultKinds,

@@ -3,21 +3,29 @@
 /** The options of `createPeer` that all members of a group share. */
 export interface Invite {
   /**
-   * Derived from the secret, so it is safe as the name of a storage: a link with another secret
-   * cannot name that storage, and the name is never a path.
+   * The cluster's name. It is derived from the secret, so it is safe as the name of a storage. The
+   * sender of a link cannot make it name the storage of a group with another secret, or a path.
    */
   readonly cluster: string
-  /** Whoever has it may read and write everything. That of a `readOnlyInvite` only reads. */
+  /**
+   * Whoever has the secret may read and write everything. The secret of an invite from
+   * `readOnlyInvite` only allows reading.
+   */
   readonly secret: string
   /** URLs of the relays at which the members meet. */
   readonly relays: readonly string[]
   /** How many members store each key. */
   readonly replicas: number | 'all'
-  /** Is there after `replaceInvite`: hashes of the earlier links, for `supersedes`. */
+  /**
+   * Hashes of the group's earlier links, which `supersedes` compares. `replaceInvite` sets this.
+   */
   readonly replaces?: readonly string[]
-  /** Is there after `replaceInvite` or `readOnlyInvite`: the `cluster` of the group's first invite. */
+  /** The `cluster` of the group's first invite. `replaceInvite` and `readOnlyInvite` set this. */
   readonly firstCluster?: string
-  /** Is there in a group with people: the id of its owner, whose roster announces the next link. */
+  /**
+   * The id of the group's owner. It identifies the *roster*, in which the owner announces the
+   * group's next link. Only a group with people has this.
+   */
   readonly roster?: string
 }
 

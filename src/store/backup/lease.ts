@@ -40,7 +40,7 @@ export const takeoverShares = {
 } as const
 
 const attemptsMax = 5
-/** How long the write of a competing server may take to show, in a bucket without conditions. */
+/** How long a competing server's write may take to show, in a bucket without conditional writes. */
 const rivalWriteMs = 500
 
 /** The end of the stream `id`: the number and the header of its last segment. */
@@ -76,9 +76,9 @@ export async function tipsOf(
 }
 
 /**
- * Waits until the wanted leases have expired or are released. The clocks of two servers may differ,
- * so a segment's age is measured by the bucket's clock. Throws `ERR_STORE_LOCKED` if a holder still
- * renews its lease after `waitMs`.
+ * Waits until the leases that `isWanted` selects have expired or are released. The clocks of two
+ * servers may differ, so a segment's age is measured by the bucket's clock. Throws
+ * `ERR_STORE_LOCKED` if a holder still renews its lease after `waitMs`.
  */
 export async function awaitLeaseExpiry(
   { sealed, clock, waitMs, warn }: LeaseWaitOptions,
@@ -134,12 +134,14 @@ export async function awaitLeaseExpiry(
  * before that segment may be missing from the backup:
  * - `'resumed'`: the server has started again. Commits may be missing, unless it had stopped
  *   cleanly, with the mark `'stopped'`.
- * - `'late'`: the server has run without the bucket, so commits may be missing in any case.
+ * - `'late'`: the server has taken writes before it could write to the bucket. So commits may be
+ *   missing even after a clean stop.
  *
- * `checkpoint` is what this server's own disk records of the backup. Its `origin` is set only after
- * a restore. If the latest state was restored, `origin` is an object with the number of each
- * stream's last segment. If an operator chose an earlier point, `origin` is `'chosen'`, and the
- * segment gets the mark `'replaced'` in place of `mark`.
+ * `checkpoint` is what this server's own disk records of the backup. Its `origin` tells whether the
+ * server's data comes from a restore, and is `undefined` if it does not. After a restore of the
+ * latest state, `origin` is an object with the number of each stream's last segment at that time.
+ * After a restore of an earlier point, which an operator has chosen, `origin` is `'chosen'`. The
+ * new segment then gets the mark `'replaced'` in place of `mark`.
  */
 export async function acquireLease(
   candidate: LeaseCandidate,
@@ -215,8 +217,9 @@ function streamsToAcquire(
 
 /**
  * Fences the stream's holder by creating the segment that the holder would write next. In a bucket
- * without conditional writes, an upload that is under way may overwrite that segment. So such a
- * bucket gets two segments.
+ * without conditional writes, an upload of the holder that is under way may overwrite that segment.
+ * So such a bucket gets two segments. After each upload there, the holder checks whether the next
+ * segment exists. It finds the second one, and stops.
  */
 async function fence(
   candidate: LeaseCandidate,
@@ -225,8 +228,9 @@ async function fence(
 ): Promise<Tip | undefined> {
   const first = await append(candidate, end, mark)
   if (first === undefined || !candidate.sealed.ignoresConditions) return first
-  // The mark `resumed` says that commits before its segment may be missing. It is not repeated, or
-  // a restore would conclude that the server had crashed between these two segments.
+  // The mark `resumed` says that commits before its segment may be missing. The second segment does
+  // not repeat that mark, or a restore would conclude that the server had crashed between these two
+  // segments.
   return append(candidate, first, mark === 'resumed' ? undefined : mark)
 }
 

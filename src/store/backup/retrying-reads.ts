@@ -18,9 +18,9 @@ export interface RetryOptions {
 
 const outageMsMax = 600_000
 /**
- * For this long, a throttled read is not counted against its object. Providers throttle by the
- * prefix of a name, so the rest of the bucket may answer meanwhile. The throttled object would then
- * look broken, and count as missing.
+ * An object counts as missing if its reads keep failing while the rest of the bucket answers. But
+ * providers throttle by the prefix of a name, so a healthy object that is throttled looks just like
+ * that. So for this long, a throttled read does not count as a failure of its object.
  */
 const throttledMsMax = 120_000
 const retryMs = 2000

@@ -61,15 +61,19 @@ export function supersedes(next: Invite, old: Invite): boolean {
 
 /**
  * Hashes a link for the field `replaces`. A full link and its read-only form share the key that
- * decrypts the group's mailbox, so one hash of that key serves both. The cluster's name would not
- * do: it appears in logs and addresses, from which a stranger could forge a successor.
+ * decrypts the group's mailbox, so one hash of that key serves both. A hash of the cluster's name
+ * would not do. That name appears in logs and addresses, so a stranger could compute the hash, and
+ * make a link that claims to replace the group's.
  */
 function linkHashOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh replaced link 1'))
   return toHex(hash.subarray(0, linkHashBytes))
 }
 
-/** Checks the argument of a `call` that only works if each member has all the data. */
+/**
+ * Checks that each member of the invite's group stores all the data. `call` is the name of the
+ * public function that needs this, for the error message.
+ */
 export function fullyReplicated(call: string, given: Invite): Invite {
   const invite = checkedInvite(call, given)
   if (invite.replicas === 'all') return invite

@@ -1,4 +1,7 @@
-/** The text format of Prometheus, version 0.0.4. */
+/**
+ * This file writes metrics in the text format of Prometheus, version 0.0.4. A `Sample` is one line
+ * of a metric. Its `suffix` is appended to the metric's name, such as `_bucket` in a histogram.
+ */
 export type Sample = readonly [
   labels: Readonly<Record<string, string>>,
   value: number,

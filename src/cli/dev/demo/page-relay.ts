@@ -19,8 +19,8 @@ export async function startPageRelay(
   const origins = [...loopbackNames.map(name => `http://${name}:${port}`), ...lanOrigins]
   const relay = await startRelay({ server, path: relayPath, origins, mailboxes })
   for (const other of others) {
-    // The relay is attached only to the first server, so the others pass all their requests on to
-    // that one.
+    // The page's port may have several HTTP listeners. The relay is attached only to the first, so
+    // the others pass all their requests on to that one.
     other.removeAllListeners('request')
     other.on('request', (...parts) => server.emit('request', ...parts))
     other.on('upgrade', (...parts) => server.emit('upgrade', ...parts))

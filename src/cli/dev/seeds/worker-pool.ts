@@ -57,7 +57,7 @@ export class WorkerPool {
     return worker
   }
 
-  /** Returns the thread for the next job. */
+  /** Counts the finished runs, and returns `worker`, or its replacement if it has done too many. */
   #afterRuns(worker: Worker, runs: number): Worker {
     const done = (this.#workers.get(worker) ?? 0) + runs
     this.#workers.set(worker, done)

@@ -23,8 +23,8 @@ export async function confirm(
 }
 
 /**
- * Reads one typed line. A terminal hands over a line at a time, and its stream stays open for the
- * next question.
+ * Reads one typed line. A terminal delivers a line at a time, so one chunk is enough. The iterator
+ * is not ended, because that would close the stream before the next question.
  */
 async function typedLine({ stdin }: Terminal): Promise<string> {
   const typed = await stdin[Symbol.asyncIterator]().next()

@@ -4,7 +4,12 @@
  */
 import { basename, relative, resolve } from 'node:path'
 
-/** The words that call this program. After `npm start` in a checkout, that is `npx dynamesh`. */
+/**
+ * The words that call this program: `dynamesh`, `npx dynamesh`, or `node` with the script's path.
+ * If a package manager has started the program, as by `npm start` in a checkout, `dynamesh` may not
+ * be on another terminal's PATH, so the result is `npx dynamesh`. The variables `npm_command` and
+ * `npm_config_user_agent` reveal such a start.
+ */
 export function invocationText(
   environment: Readonly<Record<string, string | undefined>>,
   script: string,

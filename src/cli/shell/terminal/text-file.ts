@@ -23,10 +23,13 @@ export async function readTextFile(
   return textIn(bytes, file, code)
 }
 
-/** The text without its byte order mark. Throws `code`, with `source` as the subject. */
+/**
+ * Decodes UTF-8, and drops a byte order mark. Other bytes give an error with this `code`, whose
+ * message names `source` as the place that they came from.
+ */
 export function textIn(bytes: Uint8Array, source: string, code: ErrorCode): string {
-  // UTF-16 without a byte order mark is valid UTF-8 with zero bytes in it. A secret that was read in
-  // that way would give another key.
+  // UTF-16 without a byte order mark can pass as UTF-8 with zero bytes in it, so zero bytes are
+  // refused. A secret that was misread in that way would differ from the one that its writer meant.
   if (isUtf8(bytes) && !bytes.includes(0)) return new TextDecoder().decode(bytes)
   throw new StoreError(
     code,

@@ -11,11 +11,12 @@ export function crc32(bytes: Uint8Array): number {
 }
 
 /**
- * The CRC of a reversed polynomial, without the initial and the final complement.
+ * Returns a function that computes the CRC for `polynomial`, which is given with its bits reversed.
+ * That function leaves the initial and the final complement to its caller.
  *
- * It takes eight bytes in a round, with one table for each ("slicing-by-8", Kounavis and Berry
- * 2005). That is nearly three times as fast as byte by byte, and saves a tenth of the time of a
- * large put.
+ * The function takes eight bytes in a round, and has a table for each of the eight ("slicing-by-8",
+ * Kounavis and Berry 2005). That is nearly three times as fast as byte by byte, and saves a tenth
+ * of the time of a large put.
  */
 export function rawCrc(polynomial: number): (bytes: Uint8Array, initial: number) => number {
   const tables = new Int32Array(8 * 256)

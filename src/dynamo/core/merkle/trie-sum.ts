@@ -15,7 +15,10 @@ export interface MerkleHash {
 
 export const emptyHash: MerkleHash = { high: 0, low: 0, count: 0 }
 
-/** Adds an entry: two words of its position, two of its hash. */
+/**
+ * Adds an entry to `sum`. `a` and `b` are 32-bit words of its key's position, and `c` and `d` are
+ * words of the hash of its content. `mix` combines the four into the entry's hash.
+ */
 export function addEntry(sum: SumWords, a: number, b: number, c: number, d: number): void {
   mix(a, b, c, d)
   addWords(sum, mixedHigh, mixedLow)

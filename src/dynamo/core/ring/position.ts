@@ -6,15 +6,16 @@
  * combination of the list's MD5 and its own. MD5 spreads keys evenly, which is all that is asked of
  * it here: somebody who wants all their keys in one partition can have that, and gains nothing but
  * a slow partition. The ring is cut into Q equal arcs, the partitions. Because Q is a power of two,
- * a partition is the first bits of a position, so every partition is a prefix and a Merkle trie
- * over positions needs no second index.
+ * a partition is the first bits of a position, so the keys of a partition share a prefix. A Merkle
+ * trie over positions therefore has each partition as a subtree, and needs no separate index by
+ * partition.
  */
 import { StoreError } from '../errors.ts'
 import { md5 } from '../bytes/hash.ts'
 import { partitionsMax } from '../limits.ts'
 import { partsOf } from './two-part-key.ts'
 
-/** A key's place on the ring: 16 bytes, the MD5 of the key, read as a big-endian number. */
+/** A key's place on the ring: a hash of 16 bytes, read as a big-endian number. */
 export type Position = Uint8Array
 
 /** Bytes of a {@link Position}. */
@@ -35,9 +36,9 @@ const sharedBytes = 2
 export function position(key: Uint8Array): Position {
   const parts = partsOf(key)
   if (parts === undefined) return md5(key)
-  // The item's hash is shifted back, and the list's first bytes go in front. They are copied,
-  // because a view of so few bytes would move them out of V8's heap, which costs more than the
-  // hash.
+  // The result is the first two bytes of the list's MD5, followed by the first 14 of the whole
+  // key's MD5. The list's bytes are taken with `slice`, which copies. `subarray` would make V8 move
+  // the small array out of its heap, and that costs more than the hash.
   const mixed = md5(key).copyWithin(sharedBytes, 0)
   mixed.set(md5(parts[0]).slice(0, sharedBytes))
   return mixed

@@ -2,6 +2,7 @@
 
 /**
  * The name among `names` nearest to `typed`, or `undefined` when none is near enough to be a typo.
+ * If exactly one name begins with `typed`, which must have two or more characters, that name wins.
  */
 export function didYouMean(typed: string, names: readonly string[]): string | undefined {
   const lower = typed.toLowerCase().slice(0, 64)
@@ -20,7 +21,10 @@ export function didYouMean(typed: string, names: readonly string[]): string | un
   return best
 }
 
-/** ` Did you mean X?` or nothing, to end a message with. */
+/**
+ * Returns the sentence ` Did you mean X?` for the end of a message, or `''` if no name is close.
+ * `prefix` goes before the name, such as `--` for a flag.
+ */
 export function suggestion(typed: string, names: readonly string[], prefix = ''): string {
   const name = didYouMean(typed, names)
   return name === undefined ? '' : ` Did you mean ${prefix}${name}?`

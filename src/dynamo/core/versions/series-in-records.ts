@@ -5,8 +5,9 @@
  * marker, so an earlier edit of the series that arrives later is recognised as superseded.
  *
  * Ada edits a note three times offline, and her laptop is backed up after the second edit. Only the
- * third is sent. Then Ben restores that backup, whose outbox sends the second edit. The record has
- * the marker of the third, so the second does not come back as a sibling.
+ * third is sent. Later Ben restores her laptop from that backup, and the restored outbox sends the
+ * second edit. The record has the marker of the third, so the second does not come back as a
+ * sibling.
  */
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
@@ -15,7 +16,9 @@ import { isSeries } from './series.ts'
 
 /**
  * Adds a put's series markers to the writes that it supersedes, so that the record remembers them.
- * A marker stands for writes that no coordinator has numbered, so it has no dot.
+ * A put can have several markers: first that of its own series, and then one for each series from
+ * an earlier run of its device that it replaces. A marker stands for writes that no coordinator has
+ * numbered, so it has no dot.
  */
 export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
   if (series.length === 0) return seen
@@ -29,9 +32,9 @@ export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
 }
 
 /**
- * Finds the sibling that has already superseded a put. The first of the put's series markers names
- * its edit, and a sibling has superseded that edit if it lists the same series with the same or a
- * higher sequence number.
+ * Finds the sibling that has already superseded a put. The second argument is the put's markers, of
+ * which only the first, its own, matters here. A sibling has superseded the put if it lists the
+ * same series with the same or a higher sequence number.
  */
 export function afterSeries(
   { siblings }: StoredRecord,

@@ -46,7 +46,9 @@ export class Gossip extends Machine<GossipDependencies> {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
       // Three kinds of record are ignored, without blaming the sender: that of a transient client,
       // which no view lists; one for which this peer's view has no space; and that of an unknown
-      // server, while this peer is a device that reaches none of its own servers.
+      // server, while this peer is a device that reaches none of its own servers. In the last case
+      // the servers may have been wiped and rebuilt as another cluster, whose members must not be
+      // mixed with the old ones (`recognition.ts`).
       if (
         isTransientClient(record) ||
         !hasCapacityFor(membership.view, record) ||
@@ -54,7 +56,8 @@ export class Gossip extends Machine<GossipDependencies> {
       )
         return 'ignore'
       const known = membership.view.get(record.peerId)
-      // Known and outdated records need no signature check.
+      // Known and outdated records need no signature check. Outdated ones are counted, so that a
+      // sender who keeps replaying them is reported.
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes)))
         return 'accept'
       if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)

@@ -1,8 +1,8 @@
 /**
- * The stored form of *graves*, the records of garbage-collected tombstones (`graves.ts`). A row's
- * key is `g`, the ring position of the deleted key, and the 8-byte hash of the tombstone. So the
- * graves of a partition lie side by side, and so do those of a key that was deleted several times.
- * A row never changes, and does not contain the deleted key.
+ * The stored form of *graves*, which are what owners keep of garbage-collected tombstones
+ * (`graves.ts`). A row's key is `g`, the ring position of the deleted key, and the 8-byte hash of
+ * the tombstone. So the graves of a partition lie side by side, and so do those of a key that was
+ * deleted several times. A row never changes, and does not contain the deleted key.
  */
 import { positionBytes, type Position } from '../../core/ring/position.ts'
 import type { ScannedRow } from '../machine/effect.ts'

@@ -1,7 +1,7 @@
 /**
  * Builds the `PeopleHost` of a browser. The rules in `groups/people/`, which decide who is in a
- * group, use no API of a browser. The host gives them IndexedDB for the user's and the groups'
- * records, and HTTP for the relays.
+ * group, use no API of a browser. The host gives them IndexedDB for the records of the device's
+ * person and of her groups, and HTTP for the relays.
  */
 import { verifySignature } from '../../../adapters/identity/web-ed25519.ts'
 import { httpMailbox } from '../../../adapters/mailbox/http-mailbox.ts'
@@ -46,9 +46,10 @@ export function browserHost(
 }
 
 /**
- * Verifies a *segment*, one signed file from a relay. It prefers WebCrypto, because a first visit
- * shows no data until the owner's announcement of the group's link is verified. An older browser
- * has no Ed25519 there, and falls back to the slower JavaScript.
+ * Verifies a *segment*, which is one signed file from a mailbox at a relay. `id` is the mailbox's
+ * id, which is also its public key. The owner announces the group's link in such a segment, and a
+ * first visit shows no data until that is verified. So this prefers WebCrypto, which is faster. An
+ * older browser has no Ed25519 there, and falls back to JavaScript.
  */
 function isSigned(id: string, segment: Uint8Array): Promise<boolean> {
   const signature = segment.subarray(-signatureBytes)

@@ -23,10 +23,16 @@ const smallOrderYs = [0n, 1n, fieldOrder - 1n, yOfOrderEight, fieldOrder - yOfOr
 
 export function personSignatures(): Signatures {
   const mutex = new Mutex()
-  /** A call of the library takes milliseconds, so each call gets a task of its own. */
+  /**
+   * A call of noble blocks the thread for milliseconds. Each call gets an event-loop task of its
+   * own, so that many in a row do not freeze the page.
+   */
   const inOwnTask = <Result>(work: () => Result): Promise<Result> =>
     mutex.run(() => nextTask().then(work))
-  /** An import costs more than a signature, and a page mostly signs with one key. */
+  /**
+   * The last key is cached. Importing a key into WebCrypto costs more than a signature, and a page
+   * mostly signs with one key.
+   */
   let lastKey: { readonly seed: string; readonly imported: Promise<CryptoKey> } | undefined
   const signNatively = async ({ seed }: KeyPair, bytes: Uint8Array): Promise<Uint8Array> => {
     if (lastKey?.seed !== seed) lastKey = { seed, imported: importSeed(keyBytesOf(seed)) }
@@ -52,7 +58,10 @@ export function personSignatures(): Signatures {
   }
 }
 
-/** True if both points and the scalar are canonical, and neither point has a small order. */
+/**
+ * A public key is a curve point, and a signature is a point followed by a scalar. True if all three
+ * are canonically encoded, and neither point has a small order.
+ */
 function isOrdinary(key: Uint8Array, signature: Uint8Array): boolean {
   const ys = [key, signature.subarray(0, 32)].map(point => BigInt.asUintN(255, numberOf(point)))
   return (

@@ -1,7 +1,8 @@
 /**
  * The settings and rate limiters that the Worker and its Durable Objects share, if they run in the
- * same *isolate*, which is one of the JavaScript instances in which Cloudflare runs the code. They
- * belong to the module, and so outlast an object's hibernation.
+ * same *isolate*, which is one of the JavaScript instances in which Cloudflare runs the code. The
+ * settings and limiters are kept at module level, so they survive when Cloudflare hibernates an
+ * idle Durable Object.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Admit } from '../../admission/admit-hook.ts'
@@ -14,28 +15,33 @@ import type { PushContext } from '../../push/push-server.ts'
 
 export const dayMs = 86_400_000
 
-/** All groups share the daily allowance of one account. These limits keep one from using it up. */
+/**
+ * All groups share the daily allowance of one Cloudflare account. These limits keep a single
+ * address or group from using it up.
+ */
 export interface DailyLimits {
   /**
-   * Requests of one address in a day. Twenty messages count as one, and so does each second that an
-   * object takes to answer. It is approximate, and files may use half of it. The default fits about
-   * 2,000 visits, or 100 hours of pages that poll. Raise it for a school or an office behind one
-   * NAT.
+   * Requests of one address in a day. Twenty WebSocket messages count as one request, and so does
+   * each second that a Durable Object takes to answer. The count is approximate. Requests for files
+   * are refused once half of the limit is used, so that edits still get through. The default fits
+   * about 2,000 visits, or 100 hours of pages that poll. Raise it for a school or an office behind
+   * one NAT.
    * @default 30000
    */
   readonly addressDailyRequestsMax: number
   /**
-   * Appends to one mailbox in a day of UTC. It is exact. The default lets one group write about a
-   * third of the free plan's rows. Raise it for a group that writes every second.
+   * Appends to one mailbox in a day of UTC. The count is exact. With the default, one group can use
+   * about a third of the database row writes that Cloudflare's free plan allows in a day. Raise it
+   * for a group that writes every second.
    * @default 10000
    */
   readonly mailboxDailyAppendsMax: number
 }
 
 /**
- * How much a WebSocket message, and a millisecond of an object's time, count in the daily limit of
- * requests. Cloudflare bills twenty messages as one request. Its free plan includes about one
- * second of an object's time for each request that it includes, so a second counts as a request
+ * How much a WebSocket message, and a millisecond of a Durable Object's time, count in the daily
+ * limit of requests. Cloudflare bills twenty messages as one request. Its free plan includes about
+ * one second of an object's time for each request that it includes, so a second counts as a request
  * too.
  */
 export const requestCost = { message: 0.05, awakeMs: 0.001 } as const

@@ -32,7 +32,10 @@ export function isForgotten(reason: StoreError | undefined): boolean {
   return reason?.details['isForgotten'] === true
 }
 
-/** Like `stopped`, but silent after `stop()` and `leave()`, which the application has called. */
+/**
+ * Like `stopped`, but it stays `undefined` after `stop()` and `leave()`. The application has called
+ * those itself, so they are no news to it.
+ */
 export function unlessOrdinary(stopped: Stopped): Stopped {
   const reported = (reason: StoreError | undefined): StoreError | undefined =>
     reason?.code === 'ERR_CLOSED' && !isForgotten(reason) ? undefined : reason
@@ -42,7 +45,10 @@ export function unlessOrdinary(stopped: Stopped): Stopped {
   }
 }
 
-/** The list with the field `error`, which is not enumerable: an empty room still equals `[]`. */
+/**
+ * Copies `items`, and attaches `reason` as the field `error`. That field is not enumerable, so an
+ * empty list is still deeply equal to `[]`.
+ */
 export function withReason<Item>(
   items: readonly Item[],
   reason: StoreError

@@ -1,10 +1,12 @@
 /**
  * Decides whether a *mailbox*, the log of a group's data at a relay, claims to have all of that
- * data. A newcomer who downloads the mailbox relies on the claim to call her lists whole.
+ * data. A newcomer who downloads the mailbox relies on the claim to tell her app that no item of a
+ * list is missing.
  *
  * The claim is the field `source` in the summary of each *segment*, a file of the log
- * (`../format/body.ts`). A source has an `origin`, which is the id of a data set, and its number of
- * `keys`. If it also has `awaited`, the id of the data set that is still to come, the mailbox is
+ * (`../format/body.ts`). A source describes the *data set* of the segment's writer, which is the
+ * data that her replica holds. `origin` is the id of that data set, and `keys` is its size. The
+ * field `awaited` names a data set that has not fully arrived. If it is set, the mailbox is
  * incomplete.
  *
  * Suppose that a relay has lost a mailbox, and Cy, who was just invited, adds an item. The mailbox
@@ -13,7 +15,8 @@
  *
  * That mark is a source that is incomplete and has 0 keys. The 0 matters. A replica that meets a
  * source with more keys than its own counts itself as incomplete until it has downloaded that
- * source. With 0 keys, the mark has that effect on no replica of any release.
+ * source. The mark must not have that effect, and no replica has fewer than 0 keys. That also holds
+ * for peers of earlier releases.
  */
 import type { SyncSource } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Exchange } from './exchange.ts'
@@ -30,12 +33,15 @@ export function nextSource(exchange: Exchange, own: SyncSource, isLast: boolean)
   if (cannotConfirm(exchange)) return { origin: own.origin, keys: 0, awaited: own.origin }
   const before = exchange.known.checkpoint.summary?.source
   const isWhole = isLast || (before?.origin === own.origin && before.awaited === undefined)
-  // While this member is still filling the mailbox, the claim says that her own data set is
-  // awaited.
+  // While this member is still uploading, the mailbox has only a part of her replica. So the claim
+  // must have `awaited`. Unless she is waiting for another data set herself, it names her own.
   return isWhole ? own : { ...own, awaited: own.awaited ?? own.origin }
 }
 
-/** True if the last writer had only a part of the group's data, and this member has all of it. */
+/**
+ * True if the mailbox's latest claim says that it is incomplete, and this member can correct that:
+ * she has all of the group's data, and may write.
+ */
 export function canMarkWhole(exchange: Exchange): boolean {
   const { known, run } = exchange
   const isCalledPartial = known.checkpoint.summary?.source.awaited !== undefined

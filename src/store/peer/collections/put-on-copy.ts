@@ -1,6 +1,7 @@
 /**
- * A put over a record or a map is treated as an edit of the *copy* that its device has cached. That
- * also holds for a put in a batch.
+ * In a collection whose data type is `record()` or `map()`, a put writes only the fields that have
+ * changed. It finds them by comparing the new value with the *copy* that its device has cached, and
+ * not with the owners' value. That also holds for a put in a batch.
  *
  * Ada reads an item, Ben corrects its price, and she puts it back with a tick. Compared with the
  * owners' value, her put would differ in the price too, and revert it. So the put is applied to her
@@ -13,10 +14,14 @@ import { unseenIn, type Format } from './formats.ts'
 
 type Siblings = readonly SiblingInfo[]
 
+/** True if the format writes only changed fields, and `copy` has a value to compare with. */
 export const takesPutOn = (format: Format<unknown>, copy: Siblings): boolean =>
   format.putsDifference === true && hasValue(copy)
 
-/** The copy to make a put to, if the owners have a value that it lacks. */
+/**
+ * Returns the cached copy if the put must be applied to it, because the owners' `siblings` include
+ * a value that the copy lacks. Otherwise the put can be applied to `siblings` directly.
+ */
 export function outdatedCopy(
   format: Format<unknown>,
   { siblings, copy = [] }: UpdateRound
@@ -26,7 +31,9 @@ export function outdatedCopy(
 
 /**
  * The bytes to write for an edit that was applied to `base`, with the result `own`. The write
- * supersedes all `siblings`, so it must contain those that the edit has not seen.
+ * supersedes all `siblings`, so it must contain those that the edit has not seen. A merge takes
+ * only siblings, so `siblingOf` wraps `own` as one, with a later time than the siblings `beside`
+ * it.
  */
 export function mergedWithUnseen(
   format: Format<unknown>,

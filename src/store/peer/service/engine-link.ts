@@ -20,9 +20,15 @@ import type { Stopped } from '../../engine/runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
 import type { GroupState } from '../../api/group.ts'
 
-/** Moves a shared peer to its group's new *invite* link. */
+/**
+ * Moves a peer that tabs share to its group's new *invite* link. The leader tab stops the engine of
+ * the old invite, and starts another for the new one.
+ */
 export interface Relinking {
-  /** Goes on with the options of the new invite. The next leader gets the open calls again. */
+  /**
+   * Keeps this tab's `Peer` running, with the options of the new invite. Its unanswered calls are
+   * sent again to the new engine.
+   */
   follow(options: PeerOptions): void
   /**
    * The alternative to `follow`, for a tab that is about to stop its `Peer` because of the new
@@ -30,7 +36,7 @@ export interface Relinking {
    * leaves the `EngineLink`'s `options` as the app has seen them, and calls no listeners.
    */
   finishUnder(options: PeerOptions): void
-  /** Each of these is called within `follow`. */
+  /** `follow` calls each of these listeners before it returns. */
   readonly listeners: Set<() => void>
 }
 
@@ -63,7 +69,8 @@ export interface EngineLink {
   /** Only a peer that tabs share can go on under its group's new invite link. */
   readonly relinking?: Relinking
 
-  // The members below answer at once. In a follower tab their answers may be a second old.
+  // The properties and methods below are synchronous. In a follower tab their answers may be a
+  // second old.
   readonly peerId: string
   readonly replicaId: string
   /** True while `refused()` lists a write. */

@@ -56,8 +56,9 @@ export class MailboxStart {
       this.#mailboxes ??= memberCode?.startMailboxes?.(run, this.#handover)
     const mailboxes = this.#mailboxes
     if (mailboxes === undefined) return { run, mailboxes }
-    // A run's `seal` is the key that authenticates the contexts which callers get. That of the
-    // mailboxes also accepts the contexts that the page has made on a first visit.
+    // A run's `seal` is the key that authenticates the contexts which callers get. On a first
+    // visit, the page has given out contexts before the peer ran, under another seal. The app must
+    // be able to write with those, so the run takes the mailboxes' seal, which accepts both kinds.
     return { run: { ...run, seal: mailboxes.seal }, mailboxes }
   }
 

@@ -6,10 +6,12 @@
  * 1. A client sends the write A twice, and two coordinators store it under two dots.
  * 2. The user replaces A with B. B's context has only the first dot, so the second copy of A stays
  *    in the record. It is hidden because B names A's request.
- * 3. The user replaces B with C. The page of the feed that brings C leaves out C's `superseded`.
+ * 3. The user replaces B with C. The page of the feed that brings C leaves out C's `superseded`, to
+ *    save space.
  *
- * After a plain merge nothing would name A any more, and the user would see A again beside C. The
- * same can happen without a second dot, if B's coordinator had not received A when it stored B.
+ * After a plain merge nothing would name A any more, and the user would see A again beside C. A
+ * second dot is not the only cause. If B's coordinator had not received A when it stored B, then
+ * too A is hidden only because B names it.
  */
 import { supersededWritesMax } from '../../../dynamo/core/limits.ts'
 import {
@@ -20,8 +22,9 @@ import {
 } from '../../../dynamo/core/versions/record.ts'
 
 /**
- * Returns `written` with its siblings naming all writes that are hidden in `known`. Merge this into
- * `known` in place of a record from an acknowledgement or a feed, which may lack those names.
+ * `known` is the record that the local view has. `written` is a new record from an acknowledgement
+ * or a feed, whose `superseded` lists may be incomplete. Returns `written` with the hidden writes
+ * of `known` added to those lists. The caller merges the result into `known`.
  */
 export function withHiddenWritesNamed(
   written: WholeRecord,

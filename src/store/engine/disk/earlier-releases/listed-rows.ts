@@ -1,8 +1,9 @@
 /**
  * Scans the replica rows that `peer.keys()` lists. In the first storage format, an entry of a
  * collection had a plain key, such as `cart:42`. The migration keeps that key, and copies the entry
- * to its new key `['cart', '42']` (`migration/first-format.ts`). So that a list of all keys does
- * not name the entry twice, it skips the new key until somebody has written that key.
+ * to its new key `['cart', '42']` (`migration/first-format.ts`). A list of all keys must not name
+ * the entry twice. So this scan skips the new key for as long as it holds only the migration's
+ * copy, which is until somebody writes to it.
  */
 import { partsOf } from '../../../../dynamo/core/ring/two-part-key.ts'
 import { isCopiedEntry } from '../../../../dynamo/core/versions/earlier-releases/first-format.ts'
