@@ -1,14 +1,11 @@
 /**
- * Queues messages for peers without a standing connection, dials them, and sends the queue once
- * connected.
- *
- * Messages per peer and concurrent dials are bounded. If a dial fails, its messages are lost, as
- * the `Network` interface allows, and the sender is notified.
- *
  * In a large cluster a peer stays connected to only some of the others. The libp2p network and the
- * in-memory network use this class to reach the rest. A `Lane` says whether a message is part of a
- * request or of background work. At most `parcelsMax` messages wait for one peer, and at most
- * `dialsMax` dials run at a time.
+ * in-memory network use this class to reach the rest. It queues the messages for such a peer, dials
+ * it, and sends the queue once connected. Each message keeps its `Lane`, which says whether it is
+ * part of a request or of background work.
+ *
+ * At most `parcelsMax` messages wait for one peer, and at most `dialsMax` dials run at a time. If a
+ * dial fails, its messages are lost, as the `Network` interface allows, and the sender is notified.
  */
 import { Writer } from '../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../dynamo/core/identifiers.ts'

@@ -1,5 +1,6 @@
 /**
- * `dynamesh/groups/service-worker`: shows the notices of groups while the app is closed. It runs no peer.
+ * `dynamesh/groups/service-worker`: shows the notices (push notifications) of groups while the app
+ * is closed. It runs no peer.
  *
  * @packageDocumentation
  */
@@ -13,8 +14,10 @@ export type { ShowNoticesOptions }
  * tap. Call it once, at the top of the service worker. A group has one notification at a time.
  *
  * A group makes at most one sound a minute, except on an iPhone, an iPad and in Firefox before 132,
- * which cannot show a notification silently. A tap reloads no page. It focuses a window that shows
- * the group, or leads a window there if only the part after `#` differs. Otherwise it opens a new
+ * which cannot show a notification silently.
+ *
+ * A tap reloads no page. It focuses a window that shows the group. Failing that, it navigates a
+ * window whose address differs from the group's only after the `#`. Otherwise it opens a new
  * window.
  *
  * @example showNotices({ urlOf: id => `./?list=${id}` })

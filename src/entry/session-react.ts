@@ -19,8 +19,9 @@ export { useProblems } from '../integrations/react/use-session.ts'
  * share one session for each cluster, which stays open for as long as the page does. The options of
  * the first call count, but `headers` and `logOut` are those of the latest render that has them.
  *
- * A session whose login has ended goes on taking work, so that no chain of calls is cut in half.
- * The hook stops returning it as soon as nothing is being saved.
+ * When a login ends, the session still accepts writes, and the hook keeps returning it until
+ * nothing is being saved. So your app does not switch to its login page halfway through a series of
+ * calls.
  *
  * @example const { session: opened, login } = useSession()
  */

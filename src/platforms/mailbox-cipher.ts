@@ -1,7 +1,7 @@
 /**
- * The cipher of a group's *mailbox*, the encrypted copy of its data at a relay, by WebCrypto. The
- * portable cipher in JavaScript is too slow for a page: its AES blocks the page on a large
- * download, and its signature costs milliseconds for each edit.
+ * Uses WebCrypto to encrypt and sign a group's *mailbox*, the copy of its data at a relay. The
+ * portable cipher, which is written in JavaScript, is too slow for a page: its AES blocks the page
+ * on a large download, and its signature costs milliseconds for each edit.
  */
 import { importSeed } from '../adapters/identity/web-ed25519.ts'
 import { portableCipher, type MailboxCipher } from '../store/mailbox/format/cipher.ts'

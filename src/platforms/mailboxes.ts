@@ -1,7 +1,6 @@
 /**
  * Connects a peer to its *mailboxes*, the encrypted copies of its group's data at relays, over HTTP
- * and WebSockets. It serves pages and Node.js. In a page, it also reports changes of the network
- * and of the page's visibility.
+ * and WebSockets. Browsers and Node.js both use this file.
  */
 import { httpMailbox } from '../adapters/mailbox/http-mailbox.ts'
 import {
@@ -11,6 +10,10 @@ import {
 } from '../store/mailbox/member/mailboxes.ts'
 import { nativeCipher } from './mailbox-cipher.ts'
 
+/**
+ * On a first visit, `handover` has what the page has downloaded before its peer started, so that it
+ * is not downloaded again.
+ */
 export const startMailboxes: StartMailboxes = (run, handover) =>
   new Mailboxes(
     run,
@@ -27,6 +30,10 @@ function isHidden(): boolean {
   return globalThis.document?.visibilityState === 'hidden'
 }
 
+/**
+ * Calls `recheck` when the network changes or the page is shown again. Calls `flush` when the page
+ * is hidden, because it may then end at any moment. Does nothing in Node.js.
+ */
 function observePage({ recheck, flush }: PageListener, signal: AbortSignal): void {
   if (typeof addEventListener !== 'function') return
   const visibilitychange = (): void => (isHidden() ? flush() : recheck())

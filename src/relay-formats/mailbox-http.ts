@@ -13,18 +13,28 @@ export const markHeader = 'dynamesh-mailbox'
 /** The value of `markHeader`. A member refuses a relay that sends a lower one. */
 export const routesVersion = 2
 
-/** Any other status is a refusal, with a `message` in JSON. */
+/** The statuses of the routes' answers. Any other status is a refusal, with a `message` in JSON. */
 export const statuses = {
+  /** The body has what was asked for, such as a *segment*, which is one piece of the log. */
   found: 200,
+  /** The segment was appended. */
   stored: 201,
+  /** The list of segments is still the one that the client knows. */
   unchanged: 204,
+  /** The answer to a long poll, which waits for that list to change. */
   waited: 200,
+  /** The append conflicts with the present state of the mailbox, and was not stored. */
   conflict: 409,
+  /** The mailbox does not have the segment that was asked for. */
   gone: 410,
+  /** There is no space for the append. */
   full: 507
 } as const
 
-/** How long a relay holds a long poll. Proxies end a silent request after 30 seconds or more. */
+/**
+ * How long a relay holds a long poll. It is below 30 seconds, after which some proxies end a silent
+ * request.
+ */
 export const longPollMs = 20_000
 /**
  * During a long poll, the relay sends a byte this often, so that the waiting client notices a dead

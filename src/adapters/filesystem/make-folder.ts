@@ -46,8 +46,8 @@ async function makeOne(path: string, mode: number): Promise<void> {
 
 /**
  * Flushes a folder, so that the new names in it are durable. It does nothing on Windows, which has
- * no such call. It also skips a folder that this process may not list, which cannot be opened for a
- * flush.
+ * no such call. It also does nothing if this process may not read the folder, because a flush needs
+ * to open it for reading.
  */
 export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return
@@ -63,8 +63,8 @@ export async function syncFolder(path: string): Promise<void> {
 }
 
 /**
- * Makes what was written durable. Yarn's Plug'n'Play replaces `FileHandle` by one whose `sync`
- * throws, so this uses the descriptor.
+ * Makes what was written durable. It calls `fsync` on the file descriptor, because
+ * `FileHandle.sync` throws under Yarn's Plug'n'Play.
  */
 export function syncFile({ fd }: FileHandle): Promise<void> {
   return promisify(fsync)(fd)

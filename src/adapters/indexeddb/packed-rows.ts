@@ -1,23 +1,30 @@
 /**
- * The format and the decoder of an IndexedDB record that packs many small rows: a page of sorted
- * rows, or an entry of the write-ahead log (`stored-rows.ts`).
+ * The format and the decoder of an IndexedDB record that packs many small rows. A *record* is here
+ * one object that IndexedDB stores. It is either a *page* of sorted rows, or a *log entry*, which
+ * has the rows of one commit in the write-ahead log (`stored-rows.ts`).
  *
- * The header has a checksum, its own length, the byte total of the storage, and for each row two
- * lengths and the key. The rows follow. Each has its own checksum (`row-checksum.ts`), so a flipped
+ *     header: checksum (4) | the header's length (4) | `Packed.total` (8)
+ *             for each row: the lengths of its key and of the row (4) | its key
+ *     body:   the rows, in the same order
+ *
+ * The first checksum covers only the header. Each row has its own (`row-checksum.ts`), so a flipped
  * bit in a value costs that row alone.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32c } from '../rows/row-checksum.ts'
 
 /**
- * A key as a string (`toMapKey`), and its row as stored. Only the log has keys without a row. Such
- * an entry says that the key's row in a page, if there is one, no longer counts.
+ * A key as a string (`toMapKey`), and its row as stored. The row can be `undefined` only in a log
+ * entry. That means that the key's row in a page, if there is one, no longer counts.
  */
 export type PackedRow = readonly [text: string, row: Uint8Array | undefined]
 
 export interface Packed {
   readonly rows: readonly PackedRow[]
-  /** In a log entry, the bytes of all keys and values in the storage after it. In a page, 0. */
+  /**
+   * In a log entry, the bytes of all keys and values that the storage has once this commit is
+   * applied. In a page, 0.
+   */
   readonly total: number
 }
 

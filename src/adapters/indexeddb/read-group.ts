@@ -1,6 +1,6 @@
 /**
- * Reads issued in the same tick share a transaction: in a browser a transaction costs more than the
- * reads in it.
+ * Batches reads into one IndexedDB transaction, because a transaction costs more than the reads in
+ * it.
  */
 
 /** What is found under a key: a stored row, or nothing. */
@@ -13,7 +13,7 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-/** Batches the reads of one turn of the event loop's microtasks. */
+/** The first read queues a microtask. All reads that are made before it runs form one batch. */
 export class ReadGroup {
   readonly #readAll: (keys: readonly Uint8Array[]) => Promise<readonly Found[]>
   #keys: Uint8Array[] = []

@@ -17,8 +17,8 @@ export interface StartJobOptions {
   /**
    * Of all starts of one job with this id, only the first that is due runs. The id is remembered
    * for 60 days after that run. So a reminder that may be moved, or a job that starts itself again,
-   * needs its time in its id. If a start for later finds its id taken, `onError` gets
-   * `ERR_CONFLICT`, once for each job's name.
+   * needs its time in its id. If you schedule a start for later under an id that is taken,
+   * `onError` gets `ERR_CONFLICT`. It gets that only once for each job's name.
    * @default each start runs
    */
   readonly id?: string | undefined
@@ -27,9 +27,10 @@ export interface StartJobOptions {
 /** The call with which an action, a hook or a job can start a background job. */
 export interface StartingJobs {
   /**
-   * A step that starts one of the server's `jobs`, and resolves when that is stored. A later run
-   * that starts the same job with the same input starts no second one. So keep `Date.now()` and
-   * random values out of the input, or give the job an `id`. Call it outside of `step`.
+   * Starts one of the server's `jobs`, and resolves when the start is stored. This call is a step
+   * by itself, so do not wrap it in `step`. If your function runs again, and starts the same job
+   * with the same input, no second job starts. So keep `Date.now()` and random values out of the
+   * input, or give the job an `id`.
    *
    * @example await job.startJob('mail', { to: 'ada@example.com' })
    */

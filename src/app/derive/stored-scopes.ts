@@ -26,9 +26,9 @@ export function scopesOf(list: string): readonly string[] {
 }
 
 /**
- * Yields the scopes of each stored list of a collection. Only lists count in whose name the part
- * after the collection's name matches `rest`. For `tasks:home`, that part is `:home`, and the
- * scopes are `['home']`.
+ * Yields the scopes of each stored list of a collection, such as `['home']` for `tasks:home`. The
+ * pattern `rest` selects the lists. It is tested against what follows the collection's name, which
+ * here is `:home`.
  */
 export async function* storedScopes(
   { peer, namesUnder }: Lister,

@@ -13,8 +13,8 @@ export interface RecordedChange extends ChangeOrigin {
   /** Sorts the changes of one entry. It begins with the time of a hybrid logical clock. */
   readonly sortKey: string
   /**
-   * Names the device that made the change and the server that took it. The history coalesces only
-   * changes of one source.
+   * Names the device that made the change and the server that took it. The history may *coalesce* a
+   * burst of changes, such as keystrokes, into one record, but only if all have the same source.
    */
   readonly source: string
   readonly before: unknown
@@ -36,8 +36,12 @@ export function recordIdOf({ list, id, sortKey }: RecordedChange): string {
 }
 
 /**
- * Builds the record. It leaves out the values if `keepsValues` is false, and also if they are too
- * large or not JSON.
+ * Builds the fullest record that can be stored. It tries these forms in turn:
+ *
+ * 1. With the values before and after the change. This is skipped if `keepsValues` is false, and
+ *    fails if the values are too large or not JSON.
+ * 2. Without the values, but with the names of the changed fields.
+ * 3. Without those names too.
  */
 export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedRecord {
   const { id: entry, user, sentBy, via, name, at, source } = change
@@ -57,7 +61,9 @@ export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedR
  * Encodes a record. Returns `undefined` if it is too large or too deep, or if JSON cannot hold it.
  */
 export function encoded(record: HistoryRecord): EncodedRecord | undefined {
-  // A codec's value may have a `Date`, for example, which the second attempt turns into text.
+  // `anyJson` refuses what is not plain JSON, such as a `Date` in a value of the app's own codec.
+  // The record is then tried again after a round trip through `JSON.stringify`, which makes that a
+  // text.
   const result =
     tryEncode(() => record) ?? tryEncode(() => JSON.parse(JSON.stringify(record)) as HistoryRecord)
   return result !== undefined && result.bytes.length <= historyRecordBytesMax ? result : undefined

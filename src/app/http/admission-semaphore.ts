@@ -12,7 +12,10 @@ import { overloaded } from './request-limiter.ts'
 export class AdmissionSemaphore {
   readonly #weightMax: number
   readonly #waitMs: number
-  /** Its queue needs no limit: it has no more waiters than there are requests and streams. */
+  /**
+   * Its queue needs no limit of its own. Each waiter is a request or a stream, and the handler
+   * already limits how many of those it serves.
+   */
   readonly #semaphore: Semaphore
 
   constructor(weightMax: number, waitMs: number) {
@@ -25,9 +28,9 @@ export class AdmissionSemaphore {
   }
 
   /**
-   * Resolves with the function that releases the permit, and does nothing if it is called again. A
-   * weight above the total, `weightMax`, counts as the total. Throws `ERR_OVERLOADED` after a wait
-   * of `waitMs`.
+   * Waits for a permit, and resolves with the function that releases it. A second call of that
+   * function does nothing. A weight above the total, `weightMax`, counts as the total. Throws
+   * `ERR_OVERLOADED` after a wait of `waitMs`.
    */
   async enter(given: number): Promise<Release> {
     const weight = Math.min(given, this.#weightMax)

@@ -1,10 +1,15 @@
 /**
  * Reads a writer's name and roles from her *ticket*, the signed access token that lists her
- * *grants* (permissions on key prefixes). A server needs them to validate her writes. They travel
- * as *labels*, which are texts on grants that she has anyway (`../members/grants.ts`). The grant
- * for her own list of teams has the model's revision and her name, as in `3/ada`. The grant for
- * each team's list of members has her role there. So no grant is added, and a ticket fits as many
- * teams as without a model.
+ * *grants* (permissions on key prefixes). A server needs her name and roles to validate her writes,
+ * but it sees only her grants. So two kinds of grants carry a text, their *label*
+ * (`../members/grants.ts`):
+ *
+ * - Her grant for the list of the teams that she is in has a label such as `3/ada`. That is the
+ *   model's *revision*, a number that the app raises when it changes its model, and her name. This
+ *   is always the first grant with a label.
+ * - Her grant for a team's list of members has her role in that team.
+ *
+ * She needs these grants anyway, so labels do not reduce the number of teams that fit in a ticket.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { grantsKey, grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
@@ -40,10 +45,12 @@ export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean 
   ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
 
 /**
- * Returns the holder's role in the team that a list belongs to. `scopes` is the list's name after
- * that of its collection, such as `:flat` for `tasks:flat`. The team's list of members is then
- * `@team:flat`, and the label of her grant for that list is her role. While her role is being
- * changed, the label has both roles, separated by `/`, and she may do only what both allow.
+ * Returns the holder's role in the team that a list belongs to. For the list `tasks:flat`, pass the
+ * part after the collection's name, `:flat`, as `scopes`. The team's list of members is then
+ * `@team:flat`. Her role is the label of the narrowest labelled grant that covers that list.
+ *
+ * While her role is being changed, the label has two roles, separated by `/`. Both are returned,
+ * and she may do only what both allow.
  */
 export function rolesFor(grants: readonly Grant[], scopes: Uint8Array): readonly string[] {
   const path = concatBytes(teamList, scopes)

@@ -46,6 +46,7 @@ export const evictCommand: Command = {
   run: async (invocation, terminal) => {
     const name = invocation.argument('PEER')
     const hasName = name !== undefined
+    // Exactly one of PEER and --dead must be given.
     if (hasName === invocation.switch('dead'))
       throw usageError('evict needs PEER or --dead, and not both. Usage: dynamesh evict PEER')
     const [result, plan] = await withAccess(invocation, terminal, async access =>
@@ -86,7 +87,10 @@ async function deadServer(access: Access): Promise<string> {
   return dead
 }
 
-/** Evicts a member. The plan is computed first, while the ring still has that member. */
+/**
+ * Evicts a member. The plan of what will move is computed first, while the ring still has that
+ * member. It is only for the report, so the eviction goes ahead if planning fails.
+ */
 async function evict(
   access: Access,
   name: string,

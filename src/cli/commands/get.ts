@@ -1,6 +1,7 @@
 /**
- * `dynamesh get`: writes a value's bytes. With several concurrent values it writes none unless told
- * which, because concatenating them would give garbage.
+ * `dynamesh get`: writes a value's bytes. If the key has several concurrent values, it writes none
+ * unless told which, because concatenating them would give garbage. The exception is a collection's
+ * entry in readable output, whose values are merged.
  */
 import { counted } from '../../dynamo/core/text/counted.ts'
 import { writeFile } from 'node:fs/promises'
@@ -38,6 +39,7 @@ export const getCommand: Command = {
       kind: 'integer',
       value: 'K',
       min: 1,
+      // `siblingsMax` limits only puts. Repair, handoff and offline writes can leave more siblings.
       max: siblingsMax * 16,
       help: 'Write sibling number K of the list.'
     },
@@ -80,6 +82,7 @@ export const getCommand: Command = {
       access.get(key, getOptions(invocation, terminal))
     )
     await saveContext(invocation, terminal, result)
+    // `kept` means that the answer is the peer's cached copy.
     if (result.from === 'kept')
       terminal.note(
         '(the owners of this key cannot be reached: this is what the peer keeps; others may have written since)'

@@ -85,7 +85,8 @@ function linePrinter(terminal: Terminal, isResumed: boolean): Printer {
     if (wasCurrent && !isCurrent && items.length === 0 && !reset)
       terminal.note('(waiting for an owner of the list)')
     hasBegun ||= reset
-    // A burst of changes is no reason to repeat "up to date" or "waiting".
+    // A page with items that is not current is the middle of a burst of changes. It leaves
+    // `wasCurrent` as it is, or each burst would end with another "up to date".
     if (isCurrent || items.length === 0) wasCurrent = isCurrent
   }
 }

@@ -16,7 +16,11 @@ const example = JSON.stringify([
   { urls: 'turn:edge.example', username: 'NAME', credential: 'PASSWORD' }
 ])
 
-/** Throws `ERR_CONFIG` if the file is wrong now. If it is wrong later, the peer keeps its last list. */
+/**
+ * Returns the option `iceServers` as a function that reads the file anew at each call. The file is
+ * also read once here, so that a bad one fails the start with `ERR_CONFIG`. If a later read fails,
+ * the peer keeps its last list.
+ */
 export async function iceServersFrom(
   terminal: Terminal,
   file: string | undefined

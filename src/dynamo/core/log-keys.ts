@@ -3,10 +3,11 @@
  * of their own, the document's *log*. Permissions and the outbox must treat a write to that log as
  * a write to the document.
  *
- * `logOf` in `document-log.ts` names a log by the document's *path*, which is its key with a slash
- * between the parts, and an ending. The key `'a/b'` has the log `a/b:@yjs`. The key `['a', 'b']`
- * has `a/b:@yjs.1`, where 1 is the length of its first part. A very long path is *truncated*, and
- * the document's key then cannot be recovered from the name.
+ * `logOf` in `document-log.ts` makes a log's name from two pieces. The first is the document's
+ * *path*, which is its key with a slash between the parts. The second is an ending. The key `'a/b'`
+ * has the log `a/b:@yjs`. The key `['a', 'b']` has `a/b:@yjs.1`, where 1 is the length of its first
+ * part. A very long path is *truncated*, and the document's key then cannot be recovered from the
+ * name.
  *
  * Only the engine needs this file, so it is apart from `document-log.ts`, which a page loads at
  * once.
@@ -32,9 +33,9 @@ export function entryOfWrite(key: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * Returns the key of the document whose log has the item with the key `name`, or `undefined` if
- * that is no item of a log. Both keys are strings with one character for each byte ({@link
- * toMapKey}).
+ * Given the key of an item of a log, returns the key of the log's document. For any other key it
+ * returns `undefined`. The argument and the result are strings with one character for each byte
+ * ({@link toMapKey}).
  */
 export function documentNamed(name: string): string | undefined {
   const document = name.includes(logMarker)

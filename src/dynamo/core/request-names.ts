@@ -6,10 +6,12 @@
  * simply overwritten by the CRC, two ids that differ only there, such as those from a counter,
  * would become one request. So those 8 digits are first *folded* into the name by XOR.
  *
- * An id that the library itself has handed out has its name already. Folding it again would give a
- * retry another name, and so write it twice. There are two such kinds. A stored id is recognised
- * because it ends in the CRC of the same value. A *retry id* is a name with a fixed suffix, and
- * stands for that name whatever the value is.
+ * An id that the library itself has handed out must not be folded. It has its final name already,
+ * so a retry with it would get another name, and be written twice. There are two kinds of such ids:
+ *
+ * - A stored id. It is recognised because it ends in the CRC of the value that is being written.
+ * - A *retry id*, which is a name with a fixed suffix in place of the CRC. It stands for that name
+ *   whatever the value is, so the library can make one before it knows the value.
  */
 import { wordAsHex } from './bytes/bytes.ts'
 import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
@@ -36,9 +38,13 @@ export function isRetryId(id: string): boolean {
 }
 
 /**
- * The retry id that stands for a caller's id. The first 16 digits stay, because they name the
- * writer. `mix` is a permutation, so ids that differ only in their last 8 digits never get the same
- * name. A retry id stays as it is.
+ * Folds a caller's id, and returns the resulting name as a retry id. The first 16 digits stay,
+ * because they name the writer. The last 8 are scrambled by `mix`, and XORed into the 8 before
+ * them. `mix` is a permutation, so ids that differ only in their last 8 digits never get the same
+ * name.
+ *
+ * A retry id comes out unchanged: its last 8 digits cancel against `retrySuffix`, and `mix(0)` is
+ * 0.
  */
 export function folded(id: string): RequestId {
   const middle = Number.parseInt(id.slice(16, 24), 16)

@@ -1,7 +1,8 @@
 /**
- * Derives the keys that encrypt and sign *notices*, the push notifications that a group's members
- * send each other through a relay. Each invite link has its own keys. They all derive from the
- * signing key of the link's mailbox, which a viewer with a read-only link does not have.
+ * Derives the keys for *notices*, the push notifications that a group's members send each other
+ * through a relay. Each invite link has a mailbox at the relay, with a signing key of its own. That
+ * key also signs the link's notices, and the key that encrypts them derives from it. A viewer with
+ * a read-only link lacks the signing key, and so has neither.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'

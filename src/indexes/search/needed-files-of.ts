@@ -1,7 +1,7 @@
 /**
  * Implements `neededFilesOf`. A group deletes the files that no entry refers to, and asks the app's
  * function `needed` for the references. Reading every entry for that is slow in a long list. So
- * this is an index with one key for each reference, which is the reference as JSON.
+ * this keeps an index whose keys are the references, each as JSON.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { FileReference } from '../../files/reference.ts'
@@ -24,8 +24,8 @@ export type EntryFiles =
  * It waits until the index is whole and current. While an entry is unreadable, no file is deleted.
  *
  * `filesOf` may return an array, for an entry with several files. If it throws, no file is deleted
- * either. Raise the option `version` when you change it. For several collections, make one call for
- * each, and join the results.
+ * either. Whenever you change `filesOf`, raise the option `version`. For several collections, make
+ * one call for each, and join the results.
  *
  * @example const files = groupFiles({ needed: peer => neededFilesOf(logOf(peer), entry => entry.photo) })
  */
@@ -60,9 +60,10 @@ export async function neededFilesOf<Value>(
   })
   await index.current()
   const { keys, unreadable } = await index.keys()
-  // The garbage collection of files logs what `needed` reads, to learn which lists it covers and
-  // whether it could decrypt them (`groups/files/kept-files.ts`). An index answers without such
-  // reads, so both facts are added to the log here.
+  // While `needed` runs, the garbage collection of files logs the peer's reads
+  // (`groups/files/kept-files.ts`). The log tells it which lists the answer covers, and whether an
+  // entry was unreadable, which makes the answer incomplete. An index answers without such reads,
+  // so both facts are added to the log here.
   const log = readLogs.get(collection.peer)
   log?.lists.push(utf8(collection.list))
   if (log !== undefined && unreadable.length > 0) log.hasUnreadable = true

@@ -1,6 +1,6 @@
 /**
- * The reasons for which a relay refuses a peer's connection. A reason labels a metric, and the peer
- * shows its text to the user.
+ * The reasons for which a relay refuses a peer's connection. Each reason has a name, which the
+ * relay uses as the label of a metric, and a text, which the refused peer shows to its user.
  */
 import { replacedMessage } from '../../relay-formats/rendezvous.ts'
 import type { RelayLimits } from './policy.ts'
@@ -15,7 +15,10 @@ const units: Readonly<Record<keyof RelayLimits, string>> = {
   addressHourlyBytesMax: 'bytes an hour from one address'
 }
 
-/** The reasons other than a limit. */
+/**
+ * The reasons other than a limit. `replaced` means that another process has connected with this
+ * peer's identity.
+ */
 type Fault = 'origin' | 'proof' | 'malformed' | 'replaced' | 'slow'
 
 const faults: Readonly<Record<Fault, string>> = {

@@ -12,6 +12,7 @@ import type { Clock } from '../../dynamo/ports/clock.ts'
 const rememberedKeysMax = 65_536
 
 interface Bucket {
+  /** How many tokens the bucket lacked at the time `atMs`. A full bucket has 0. */
   used: number
   atMs: number
 }
@@ -50,8 +51,8 @@ export class TokenBuckets {
       bucket = { used: 0, atMs: nowMs }
       this.#buckets.set(key, bucket)
     }
-    // Time can seem to run backwards in a Worker, where each request has a clock of its own that
-    // stands still while code runs.
+    // Time can seem to run backwards in a Cloudflare Worker, where each request has a clock of its
+    // own that stands still while code runs.
     const passedMs = Math.max(nowMs - bucket.atMs, 0)
     bucket.used = Math.max(0, bucket.used - (passedMs * this.#capacity) / this.#periodMs)
     bucket.atMs += passedMs

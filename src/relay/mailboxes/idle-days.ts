@@ -2,9 +2,9 @@
  * Counts for how many days each mailbox has been idle, so that `catalog.ts` can expire the unused
  * ones. The counts are stored together in one object of the bucket.
  *
- * They are not computed from timestamps. Any change of the date counts as one day. If the relay's
- * clock jumps a year ahead, or the relay is down for a year, each mailbox ages by a single day. So
- * neither can expire a mailbox that is in use.
+ * The counts are not computed from timestamps. Whenever the relay sees that the date has changed,
+ * it adds one day, however far the date has moved. If its clock jumps a year ahead, or it is down
+ * for a year, each mailbox ages by a single day. So neither can expire a mailbox that is in use.
  *
  * A count is kept under the *stamp* of the mailbox's newest object, which is that object's unique
  * id. When Ada appends, her mailbox gets a new stamp, which has no idle days. So her append counts
@@ -45,8 +45,8 @@ export class IdleDays {
   }
 
   /**
-   * If the date has changed, adds a day to the counts of these stamps, and forgets all other
-   * counts.
+   * `stamps` has the current stamp of each mailbox. If the date has changed, this adds a day to
+   * their counts, and forgets the counts of all other stamps.
    */
   advance(wallMs: number, stamps: readonly string[]): void {
     const date = Math.floor(wallMs / dayMs)

@@ -1,6 +1,7 @@
 /**
- * A short-lived cache of the *segments* that were appended to a relay's mailboxes, which are its
- * groups' encrypted logs. It keeps a segment readable after a later append has replaced it.
+ * A relay's *mailbox* is a group's encrypted log, and each append adds one *segment* to it. An
+ * append may also replace earlier segments. This short-lived cache keeps a segment readable after
+ * it has been replaced.
  *
  * Ada changes a score three times a second, and each append replaces her last. Ben lists the
  * segments, and then asks for the newest, which takes him half a second. Without this cache it
@@ -31,9 +32,10 @@ export class RecentSegments {
   }
 
   add(id: string, name: string, header: SegmentHeader, segment: Uint8Array): void {
-    // A member erases a mailbox by an append that keeps no earlier segment, and that has the flag
-    // `usesReserve`, which lets it exceed the quota. No earlier segment may be read after an erase,
-    // so any append of that form drops the mailbox's cached segments.
+    // After a member has erased a mailbox, none of its earlier segments may be read, not even from
+    // this cache. An erase is an append that replaces all segments (`keptDigest` is that of an
+    // empty list), and may exceed the quota (`usesReserve`). The header does not say more, so every
+    // append of that form is treated as an erase.
     const mayBeErase = header.usesReserve && header.keptDigest === listingDigest([])
     if (mayBeErase) for (const key of this.#cached.keys()) if (key.startsWith(id)) this.#delete(key)
     if (segment.length > cacheLimits.segmentBytes || this.#cached.has(id + name)) return
@@ -47,6 +49,7 @@ export class RecentSegments {
   evict(): void {
     for (const [key, { atMs }] of this.#cached) {
       const fits = this.#bytes <= cacheLimits.bytes && this.#cached.size <= cacheLimits.segments
+      // `Math.abs` lets a segment expire also if the clock has been set far back.
       if (fits && Math.abs(this.#clock.wallMs() - atMs) < retentionMs) return
       this.#delete(key)
     }

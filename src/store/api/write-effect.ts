@@ -1,61 +1,108 @@
 /**
  * The effect of one write on an entry of a collection. The validator of an app's model queries it,
- * to decide whether the write is allowed. An entry's *siblings* are its concurrent values.
+ * to decide whether the write is allowed. `../peer/collections/write-effect.ts` computes it.
+ *
+ * An entry's *siblings* are its concurrent values. A collection stores them either through a
+ * *codec*, such as JSON, or as a *data type*, which is a CRDT. A data type's *register* is a field
+ * that holds one value. If Ada and Ben set it concurrently, it shows one of their values, and keeps
+ * the other as the *losing value* of a conflict. A register's *stamps* are small version vectors,
+ * by which a merge tells such a conflict from an overwrite.
  */
 import type { SiblingInfo } from './requests.ts'
 
-/** An entry as it is, and as a write would leave it. `after` has `written` too. */
+/** The siblings of an entry before and after a write. `after` includes the `written` sibling. */
 export interface EntryChange {
   readonly before: readonly SiblingInfo[]
   readonly after: readonly SiblingInfo[]
   readonly written: SiblingInfo
 }
 
-/** A type error: a part of a value that its type lacks, or defines with other values. */
+/** A type error: a part of a value that does not fit the collection's type. */
 export interface Misfit {
+  /**
+   * True if the type has no such part. False if it has the part, but the value is invalid there.
+   */
   readonly isUnknown: boolean
-  /** True if only stamps or the number of a register's values are at fault. */
+  /**
+   * True if the values fit, and only the CRDT's metadata is at fault: a stamp is malformed, say, or
+   * a register has too many concurrent values.
+   */
   readonly isMetadata?: true
-  /** The fields and keys that lead to it. */
+  /** The fields and keys that lead to the faulty part. */
   readonly path: readonly string[]
 }
 
-/** An entry as it was written in an earlier version, and what `upgrade` makes of that. */
+/**
+ * An entry as it was written under an earlier `version` of its collection. `upgraded` is what the
+ * collection's `upgrade` function makes of that `value`.
+ */
 export interface Original {
   readonly version: number
   readonly value: unknown
   readonly upgraded: unknown
 }
 
-/** Each function decodes only what it needs. From `version` on, they need a readable value. */
+/**
+ * Each method decodes only what it needs. Check `isReadable` before you call `version`, or any
+ * method that is declared below it.
+ */
 export interface WriteEffect {
-  /** The merged value, without the siblings that cannot be read. No schema has seen it. */
+  /**
+   * The merged value before the write, without the siblings that cannot be decoded. It has not been
+   * checked against a schema.
+   */
   before(): unknown
+  /**
+   * False if the entry that the write leaves cannot be decoded. An older sibling that cannot be
+   * decoded does not count against the write.
+   */
   isReadable(): boolean
+  /** The merged value after the write. */
   after(): unknown
-  /** The entry as it would be if the losing values that the write adds had won. */
+  /** What the entry would be if the losing values that this write adds had won their conflicts. */
   losers(): readonly unknown[]
-  /** The entry as it would be with the losing values that the write ends without an edit. */
+  /**
+   * What the entry would be if the losing values that this write *dismisses* had won. To dismiss a
+   * value is to end its conflict and keep the shown value: Ada keeps "Oat milk" and drops Ben's
+   * "Soy milk". `before` and `after` are then equal, and only this result has "Soy milk".
+   */
   dismissed(): readonly unknown[]
-  /** The values that must fit the schema: `after`, the `losers`, and the written one of a codec. */
+  /**
+   * The values that must fit the schema. With a data type, they are `after` and the `losers`. With
+   * a codec, they are `after` and the written value.
+   */
   valuesToFit(): readonly unknown[]
   /** The `version` of the written value. */
   version(): number
-  /** `undefined` if the collection has no `upgrade`, or the entry has no original. */
+  /**
+   * The entry as it was before its upgrade, as that is stored before or after the write. It is
+   * `undefined` if the collection has no `upgrade`, or the entry was created in the present
+   * version.
+   */
   original(when: 'before' | 'after'): Original | undefined
   /** The type errors that the write introduces. */
   misfits(): readonly Misfit[]
-  /** The stored fields of which the write says something new, even if they show their old value. */
+  /**
+   * The stored names of the fields that this write of the peer `peerId` sets. A field counts even
+   * if it is set to its old value, because that can still override a concurrent edit.
+   */
   statedFields(peerId: string): readonly string[]
-  /** What a record stores under this name after the write, as texts without dots and times. */
+  /**
+   * What the entry's field `storedName` holds after the write: one text for each value, element and
+   * key in it, without dots and times.
+   */
   leavesOf(storedName: string): readonly string[]
-  /** True if its causal context claims edits of other devices that the entry lacks. */
+  /**
+   * Detects a forged causal context: true if this write of the peer `peerId` claims to have seen
+   * edits of other devices that the entry lacks.
+   */
   speaksForOthers(peerId: string): boolean
   /**
-   * The stored bytes of the entry, less its stamps and the CRDT metadata that it had. A result of up
-   * to `bytesMax` may be an overestimate.
+   * The entry's size after the write, for comparison with the limit `bytesMax`. Stamps do not
+   * count, nor does the CRDT metadata that the entry had already. If the entry is within the limit
+   * even with those, the result includes them, which saves decoding it.
    */
   bytesBeyond(bytesMax: number): number
-  /** The same before the write. */
+  /** The entry's size before the write, also without its stamps and CRDT metadata. */
   bytesBefore(): number
 }

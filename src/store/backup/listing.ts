@@ -2,9 +2,13 @@
  * Parses the listing of a backup's bucket into the objects of each *stream*, which is one server's
  * log in the continuous backup. `format.ts` defines the objects' names.
  *
- * A stream has numbered *segments*, each with a batch of commits. A *span* is an object with one or
- * more consecutive segments. A *snapshot* has all rows of the server. They were read between the
- * segments `from` and `until`, and are stored in separate objects, as *blocks*.
+ * A stream is a sequence of numbered *segments*, each a batch of commits. The bucket holds three
+ * kinds of objects for it:
+ *
+ * - A *span* has one or more consecutive segments.
+ * - A *snapshot* describes a copy of all the server's rows. The server goes on committing while it
+ *   makes that copy, which begins after the segment `from` and ends before the segment `until`.
+ * - The rows of that copy are in separate objects, as *blocks*.
  */
 import type { BucketObject } from '../support/bucket.ts'
 import type { Snapshot, Span } from './format.ts'
@@ -44,7 +48,10 @@ export function streamsIn(objects: readonly BucketObject[]): readonly ListedStre
   return [...streams.values()].sort((one, other) => one.id - other.id)
 }
 
-/** The highest number that a segment is known to have had. */
+/**
+ * The number of the stream's last segment, as far as the listing shows: the end of a span or the
+ * `until` of the newest snapshot, whichever is higher.
+ */
 export const lastSegmentOf = ({ spans, snapshots }: ListedStream): number =>
   spans.reduce((highest, { last }) => Math.max(highest, last), snapshots.at(-1)?.until ?? 0)
 

@@ -1,6 +1,7 @@
 /**
- * Writes the blocks of a backup into the storage of a new server: its records, its revocations, and
- * its *graves*, which outlast garbage-collected tombstones.
+ * Writes a backup into the storage of a new server. Besides records, a backup has *revocations*,
+ * which lock peers out, and *graves*, which keep deleted writes from coming back after their
+ * tombstones are gone.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../api/peer.ts'
@@ -19,6 +20,7 @@ export async function restoreBlocks(peer: Peer, blocks: AsyncIterable<BackupBloc
   const run = runOf(peer)
   if (!isMemberRun(run)) throw new StoreError('ERR_USAGE', 'Only a server can be restored.')
   for await (const { entries, revocations, graves } of blocks) {
+    // The last argument of each call is an abort signal, and there is none here.
     await restoreRevocations(run, revocations, undefined)
     await restoreGraves(run, graves, undefined)
     await mergeAll(run, entries, undefined)

@@ -15,7 +15,10 @@ export interface Bucket {
   /** The objects below a prefix that ends in a slash, in any order. */
   list(prefix: string): Promise<readonly BucketObject[]>
   delete(names: readonly string[]): Promise<void>
-  /** The first folders directly below a prefix, each as a prefix. */
+  /**
+   * The folders directly below a prefix, each as a prefix. The result may be incomplete, because a
+   * bucket of S3 reads only the first page of its listing.
+   */
   folders?(prefix: string): Promise<readonly string[]>
   /** Ends the calls that are under way, and refuses further ones. */
   close?(): void
@@ -54,6 +57,7 @@ export interface StreamTimes {
    * backup.
    */
   readonly takeoverMs: number
+  /** How long the backup keeps its history before it is pruned. */
   readonly retentionMs: number
 }
 

@@ -10,8 +10,10 @@ import { namesIn, unlessMissing } from '../../../adapters/filesystem/atomic-file
 import type { StoredFile } from './file-storage.ts'
 
 interface Walk {
+  /** Lists only the files of this user. */
   readonly user?: string | undefined
   readonly isWanted?: (group: string) => boolean
+  /** The path after which the listing resumes. */
   readonly after?: string
 }
 
@@ -34,6 +36,9 @@ export async function* filesIn(
   root: string,
   { user, isWanted = () => true, after = '' }: Walk
 ): AsyncGenerator<StoredFile> {
+  // Lists the subfolders that `isTaken` accepts, without those whose files all sort before `after`.
+  // A folder is compared with only as many characters of `after` as it has itself, so that the
+  // folder which contains `after` stays in.
   const foldersIn = async (parent: string, isTaken: (name: string) => boolean): Promise<string[]> =>
     (await namesIn(join(root, parent)))
       .filter(isTaken)

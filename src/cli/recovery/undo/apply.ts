@@ -2,8 +2,9 @@
  * Executes the compensating writes that `dynamesh undo` has planned (`plan.ts`), in this order:
  *
  * 1. The files, and the *logs* of shared Yjs documents, which are the lists of their edits.
- * 2. The entries. What they refer to is back by then, so none has a dangling reference.
- * 3. The members of a deleted team. They come last, so that they find all of the team's data.
+ * 2. The puts of entries. What they refer to is back by then, so none has a dangling reference.
+ * 3. The deletes of entries.
+ * 4. The members of a deleted team. They come last, so that they find all of the team's data.
  */
 import type { Durable, KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'
@@ -22,8 +23,9 @@ export async function applyPlan(
   options: GetOptions,
   terminal: Terminal
 ): Promise<Durable> {
-  // The writes are made in rounds, one after the other. A key that gets several concurrent values
-  // has one in each round of puts. The deletes come when all else is back.
+  // The writes are made in rounds, one after the other. A key that had concurrent values in the
+  // backup may need a put for each. Its first put goes into the first round of puts, its second
+  // into the second, and so on, so that no round has the same key twice.
   const puts: KeyWrite[][] = []
   const deletes: KeyWrite[] = []
   for (const { writes } of changes)

@@ -1,6 +1,6 @@
 /**
- * What a command is: its flags and arguments as data, from which the parser, `--help` and the
- * configuration file are made, and a function that does the work.
+ * Defines a command: a function that does the work, and a description of its flags and arguments.
+ * The parser, `--help` and the reader of the configuration file all work from that description.
  */
 import { assert } from '../../../dynamo/core/errors.ts'
 import type { Terminal } from '../terminal/terminal.ts'

@@ -1,10 +1,10 @@
 /**
- * Rewrites the library's messages for the command line. They name options and calls, where the
- * user of a terminal needs flags and commands.
+ * Rewrites the library's messages for the command line. The library speaks of options and calls,
+ * such as `timeoutMs`, but the user of a terminal needs flags and commands, such as `--timeout`.
  *
- * This file works on the text, and not on fields of an error. A message may come from a warning,
- * which has only a text.
- * `test/nodejs/cli/error-words.test.ts` passes the library's real errors through it.
+ * The rewriting matches a message's text, and not the fields of an error, because warnings pass
+ * through it too, and they have only a text. `test/nodejs/cli/error-words.test.ts` checks it
+ * against the library's real errors.
  */
 
 /** An error about options begins with the name of the call, such as `peer options: `. */

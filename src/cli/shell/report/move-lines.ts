@@ -19,7 +19,7 @@ export function isMoved({ give, take }: MoveProgress): boolean {
   return give.partitionsDone >= give.partitions && take.partitionsDone >= take.partitions
 }
 
-/** True when a change has moved something since the start. */
+/** True if the progress counts any partition to give or to take, finished or not. */
 export function hasMoves({ give, take }: MoveProgress): boolean {
   return give.partitions + take.partitions > 0
 }
@@ -90,8 +90,8 @@ export class MoveLines {
   }
 
   /**
-   * Time left and rate, if known. They come first in a bar, because a narrow terminal cuts its end
-   * off.
+   * The time left and the rate, if they are known. Beside a bar, `show` puts them before the
+   * counts, because a narrow terminal cuts off the end of the line.
    */
   #rateText(total: MoveCount): readonly string[] {
     const byBytes = total.bytes > total.bytesDone

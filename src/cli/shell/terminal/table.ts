@@ -20,8 +20,8 @@ export function table(columns: readonly Column[], rows: readonly (readonly strin
 }
 
 /**
- * Lines of `name value` pairs, the values aligned. A value of several lines continues below its
- * start.
+ * Lines of `name value` pairs, with the values aligned. If a name has several values, each further
+ * one gets a line of its own, below the first.
  */
 export function pairs(
   entries: readonly (readonly [name: string, ...values: readonly string[]])[],

@@ -2,10 +2,11 @@
  * A map for values that live for milliseconds, such as open requests. It iterates in the order of
  * insertion.
  *
- * It exists for V8's garbage collector. A `Map` replaces its hash table after many deletions, and
- * the old tables keep their values alive until the next full garbage collection. So every finished
- * request would survive into the old generation, with all that it refers to. Here each value is
- * wrapped in a cell, which `delete` empties, so an old table keeps only empty cells alive.
+ * It exists for V8's garbage collector. A `Map` replaces its hash table after many deletions. A
+ * discarded table still points to its values, and may itself be freed only by the next full garbage
+ * collection. So every finished request would survive into the old generation, with all that it
+ * refers to. Here each value is wrapped in a cell, which `delete` empties, so a discarded table
+ * keeps only empty cells alive.
  */
 export class InFlightMap<Key, Value extends object> {
   readonly #cells = new Map<Key, Cell<Value>>()
@@ -42,7 +43,10 @@ export class InFlightMap<Key, Value extends object> {
   }
 }
 
-/** Not an object literal, which V8 may decide to allocate in the old generation for good. */
+/**
+ * A cell is an instance of a class, because V8 may decide to allocate all objects of an object
+ * literal directly in the old generation (pretenuring).
+ */
 class Cell<Value> {
   value: Value | undefined
 

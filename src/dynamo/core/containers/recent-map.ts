@@ -35,8 +35,9 @@ export class RecentMap<Key, Value> {
   }
 
   /**
-   * Evicts a sixteenth at a time: to find its oldest entry, a `Map` walks over all that were
-   * deleted before it.
+   * Evicts the oldest sixteenth of the entries. To find its oldest entry, a `Map` walks over the
+   * slots of all that were deleted before it. Evicting one entry at a time would repeat that walk
+   * for each `set`.
    */
   #evictOldest(): void {
     for (const oldest of this.#entries.keys()) {

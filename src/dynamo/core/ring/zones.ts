@@ -3,17 +3,23 @@
  * owners (N), each of its owners should be in a different zone. Otherwise every zone should have an
  * owner of every partition.
  *
- * A peer without a zone counts as a zone of its own. But if all durable peers have a zone, only
- * named zones count. The peers without one are then users' tabs, in unknown places. Say that N is
- * 3, and the servers are in three zones. If a tab counted as a fourth zone, the zones would
- * outnumber the owners, and each of the three would no longer have to hold every partition.
+ * A peer without a zone counts as a zone of its own. There is one exception, for users' tabs, whose
+ * place is unknown: if all durable peers have a zone, only the named zones count.
+ *
+ * Say that N is 3, and the servers are in three zones. Each zone then has a copy of every
+ * partition. Now Ada opens a tab. If it counted as a fourth zone, there would be more zones than
+ * owners, and any three different zones would do. Her tab could then take the place of a data
+ * centre.
  */
 import type { RingMember } from './ring-options.ts'
 
 export interface Zones {
   /** Index of each peer's zone. */
   readonly of: readonly number[]
-  /** Zones that should have an owner of every partition: all, those with names, or none. */
+  /**
+   * The zones that should each have an owner of every partition. These are all the zones that
+   * count, or none if there are more of them than owners.
+   */
   readonly complete: ReadonlySet<number>
 }
 

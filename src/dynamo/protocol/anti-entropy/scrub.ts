@@ -1,10 +1,10 @@
 /**
- * Scrubbing: a slow walk over the whole storage, which finds a damaged row while other owners still
- * have it.
+ * Scrubbing: a slow walk over the whole storage, to find a damaged row while other owners still
+ * have an intact copy. If all owners lose a row before any of their walks has reached it, no copy
+ * is left to repair it from.
  *
- * The storage checks each row that it reads, so reading is enough; `damaged-rows.ts` repairs what
- * is found. About three rows a second cover a million keys in a week. If all owners lose a row
- * before any of their walks has reached it, no copy is left to repair it from.
+ * The storage checks each row that it reads, so reading is enough, and `damaged-rows.ts` repairs
+ * what is found. The walk reads about three rows a second, or about two million in a week.
  */
 import { scrubPageBytes, scrubPageRows } from '../../core/limits.ts'
 import type { ScannedRow } from '../machine/effect.ts'
@@ -16,8 +16,8 @@ import type { DamagedCopies } from './damaged-copies.ts'
 const pageEveryMs = 10_000
 
 /**
- * Scrubs for ever. `copies` also looks for keys that the index lists, but whose record is gone. A
- * client stores no replicas, and passes none.
+ * Scrubs for ever. If `copies` is given, it also looks for keys that the index lists, but whose
+ * record is gone. A client leaves `copies` out, because it stores no replicas.
  */
 export function* scrub(io: Io, damaged: DamagedRows, copies?: DamagedCopies): Task {
   let after: Uint8Array | undefined

@@ -36,10 +36,12 @@ export class ViewPolling extends Machine<ViewPollingDependencies> {
   takesTurn(neighbour: PeerId): boolean {
     const { gate, membership, neighbourhood } = this.dependencies
     if (!membership.knowsMembers) return true
+    // A member uses every round, unless it is a full replica whose view has not changed lately.
     if (!gate.isClient)
       return !this.#isQuietFullReplica() || this.#isDue(fullReplicaMs.compareEvery)
-    // This client has no connection to the neighbour, and a member pushes its changes only to
-    // connected clients. So the client may have missed some, and compares now.
+    // A member pushes its changes only to connected clients, so a client without a connection to
+    // the neighbour compares at once. (`membership.ts` offers only connected neighbours, so its
+    // calls do not meet this case.)
     if (neighbourhood.needsDialling(neighbour)) return true
     return this.#isDue(compareEveryMs)
   }
@@ -53,10 +55,11 @@ export class ViewPolling extends Machine<ViewPollingDependencies> {
     return this.nowMs - this.#lastChange.atMs >= fullReplicaMs.afterChange
   }
 
+  /** True if the next comparison is due, which is then counted as made. */
   #isDue(everyMs: number): boolean {
-    // Comparisons also count as contact, which keeps the *cluster time* running, the clock by which
-    // tombstones age. It stops after no contact for a 24th of the tombstones' grace period. So
-    // comparisons are due at least four times as often as that.
+    // Tombstones age in *cluster time*, a clock that stops when a peer has had no contact for 1/24
+    // of their grace period. A comparison counts as contact. So that the clock keeps running, one
+    // is due at least four times in that span, which is every 1/96 of the grace period.
     if (this.nowMs - this.#comparedMs < Math.min(everyMs, this.dependencies.time.graceMs / 96))
       return false
     this.#comparedMs = this.nowMs

@@ -12,9 +12,9 @@ import type { MessageOf } from '../wire/messages.ts'
 
 export class BackupFlushes extends Machine<object> {
   /**
-   * Flushes the backup, and then calls `done`. The default is for a member without a backup, and a
-   * server with one replaces it. The replacement calls `done` within a bounded time, and inside a
-   * step of the protocol's state machine.
+   * Flushes the backup, and then calls `done`. By default there is no backup, so `done` is called
+   * at once. A server that has a backup assigns its own function to this field. That function must
+   * call `done` within a bounded time, and inside a step of the protocol's state machine.
    */
   flush = (done: () => void): void => done()
   /**

@@ -1,7 +1,7 @@
 /**
  * Schedules the garbage collection of a full replica. A server reaps tombstones and evicts members
- * on timers of ten minutes, which never fire in a page that is open for twenty seconds. So a full
- * replica also does both soon after its start, and after it has caught up with another member.
+ * every ten minutes. A page that is open for twenty seconds closes before such a timer fires. So a
+ * full replica also does both soon after its start, and after it has caught up with another member.
  */
 import { Machine, Timer } from '../machine/io.ts'
 import { spawn, type Task } from '../machine/task.ts'
@@ -44,7 +44,8 @@ export class VisitUpkeep extends Machine<VisitUpkeepDependencies> {
     // Reaping comes before evicting. An eviction changes the ring, and nothing can be reaped then
     // until the members agree on the new ring.
     yield* reaper.sweep()
-    // A peer that is alone cannot tell who has been away.
+    // Only a peer that is connected to a member evicts. One that is alone may itself be the one
+    // that is cut off, so it cannot tell who has been away.
     if (routing.ring().members.some(({ peerId }) => detector.isConnected(peerId)))
       yield* evictIdleMembers(this.dependencies)
   }

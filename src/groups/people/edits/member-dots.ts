@@ -2,8 +2,9 @@
  * Tells whether a *dot*, which names one write in a vector clock, belongs to a member of the group.
  *
  * Cy was removed from the group, and sends her unsent edits to an owner as a file
- * (`accept-edits.ts`). That file is untrusted, and could name a dot of Ben's as that of her own
- * write.
+ * (`accept-edits.ts`). Each edit names the dot of her original write, and accepting the edit
+ * supersedes that dot. But the file is untrusted. If Cy named a dot of Ben's, his write would be
+ * superseded instead. So the dots of members are ignored.
  *
  * A dot does not name a person. It has a *minting id*, which a peer uses for one run. So this file
  * takes two steps through the group's data:
@@ -32,7 +33,10 @@ export async function memberDotTest(peer: Peer, group: KnownGroup): Promise<(dot
   return ({ actor }) => mintingIds.has(replicaOf(actor))
 }
 
-/** Resolves to the ids of the replicas that have written the card of a member or an owner. */
+/**
+ * Resolves to the ids of the replicas that have written the card of a current member. Owners count
+ * as members, and viewers do not.
+ */
 async function memberReplicas(peer: Peer, group: KnownGroup): Promise<ReadonlySet<string>> {
   const entries = await allEntries(peer)
   const { personOf } = peopleOf(group, entries)

@@ -5,8 +5,10 @@
  * Say that Ada removes Cy from the group, which gives the group a new invite link. Cy can still
  * read the group's rosters, since that is how she learns of her removal. But she must not learn the
  * names of those who are invited later. So a name is *hidden*: encrypted under a key that derives
- * from the current link, which Cy lacks. A roster also lists the invitations, whose secrets are
- * hidden under a key that only the owners have.
+ * from the current link, which Cy lacks.
+ *
+ * A roster also lists the invitations that the owners have issued. Each has a secret, which is
+ * hidden under a second key that only the owners have. Both kinds of hidden text have this format:
  *
  *     base64url( nonce (12) | AES-256-GCM( the text in UTF-8 ) )
  */
@@ -18,7 +20,10 @@ import { deriveKey, readKeyOf } from '../../../store/mailbox/format/key-derivati
 import { textOf, utf8 } from '../../../store/support/text.ts'
 import type { KeyPair, Randomness } from './person-key.ts'
 
-/** A name of 100 characters has up to 300 bytes, and grows by the nonce, the tag and base64url. */
+/**
+ * The most characters of a hidden text. A name of 100 UTF-16 code units has up to 300 bytes in
+ * UTF-8. With the nonce and the GCM tag, that is 438 characters of base64url.
+ */
 export const hiddenLengthMax = 512
 
 /** Returns the key of the names. A link and its read-only form give the same key. */

@@ -19,6 +19,8 @@ export async function evict(
   const member = evictable(ringPeer, name, isForced)
   const { peerId } = member
   if (isGone(member.status)) return { peerId, changed: false }
+  // The call has no timeout. The `settle` effect resolves it, once this peer's write of the
+  // eviction has ended and the eviction has been sent.
   await calls.run(
     { kind: 'other', signal, bytes: 0, timeoutMs: Number.POSITIVE_INFINITY },
     (call, failed) =>

@@ -1,4 +1,4 @@
-/** Peer discovery on the local network at a start, for the option `lan`. */
+/** Implements the option `lan`: a starting peer looks for its cluster on the local network. */
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import type { LanCluster } from '../../../dynamo/ports/network.ts'
 import type { StorageState } from '../disk/storage-state.ts'
@@ -24,6 +24,7 @@ export async function withLanPeers(
   clusterKeys: readonly Identity[]
 ): Promise<CheckedPeerOptions> {
   const lan = lanClusterOf(options, clusterKeys)
+  // The stored view includes this peer itself, so more than one member means that it knows another.
   if (lan === undefined || state.view.size > 1) return options
   const found = await platform.searchLan?.(lan, platform.identity(state.seed).peerId)
   return { ...options, join: [...options.join, ...(found ?? [])] }

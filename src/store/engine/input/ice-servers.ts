@@ -1,6 +1,6 @@
 /**
- * The option `iceServers`. It is checked at the start, because WebRTC would throw only at a dial,
- * where nobody sees it.
+ * Checks the option `iceServers` when a peer starts. WebRTC itself would reject a bad list only
+ * later, when the peer dials another in the background, and the app would never see that error.
  */
 import { iceServersMax } from '../../../dynamo/core/limits.ts'
 import type { IceServer } from '../../../dynamo/ports/network.ts'
@@ -12,7 +12,10 @@ import type { OptionReader } from '../../support/option-reader.ts'
  */
 export type IceServersOption = readonly IceServer[] | (() => unknown)
 
-/** Problems are reported without quoting the option, which holds credentials. */
+/**
+ * Describes a valid list, for error messages. They state this rule and never quote the given list,
+ * because it holds credentials.
+ */
 export const iceServersRule: string = `an array of at most ${iceServersMax} of { urls: 'stun:host' } or { urls: 'turn:host', username, credential }`
 
 export function iceServersOption(reader: OptionReader): IceServersOption {

@@ -5,8 +5,10 @@
  * A fixed timeout cannot tell slow from dead. Say that Ada and Ben both call `stop()` while writes
  * are still open. Her old phone stores them slowly, and must not be given up while it advances. His
  * disk hangs, and must not keep `stop()` waiting for ever. So such a wait goes on for as long as
- * the work reports progress (`whileAdvancing`). `observedClock` gets signs of life from work that
- * gives none itself, and `commitAllowanceMs` covers a disk's commit, which reports nothing.
+ * the work reports progress (`whileAdvancing`).
+ *
+ * Some work reports nothing. A disk's commit gets extra time instead (`commitAllowanceMs`), and a
+ * busy tab shows that it is alive by reading its clock (`observedClock`).
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { atMost } from '../../support/wait.ts'
@@ -40,9 +42,9 @@ export async function whileAdvancing(
 }
 
 /**
- * Wraps a clock, so that each reading of it calls `read` with the monotonic time. That serves as a
- * sign of life: long work keeps reading the clock even while no timer can run, and a tab that hangs
- * does not.
+ * Wraps a clock, so that each reading of it calls `read` with the monotonic time. The election
+ * among tabs takes those calls as signs of life. A timer would not do, because none fires during
+ * long synchronous work. But such work keeps reading the clock, and a tab that hangs does not.
  */
 export function observedClock(clock: Clock, read: (nowMs: number) => void): Clock {
   const monotonicMs = (): number => {

@@ -32,8 +32,10 @@ export function groupState(
     return latest
   }
   const read = (): GroupState => update(engineLink.group())
-  // The group is moving to a new invite link, which has a new mailbox. Reset what was known under
-  // the old link, or the app would take it for the state of the new one.
+  // This listener runs when the group moves to a new invite link, which has a new mailbox. It
+  // resets who is online, and whether this device's writes have reached other members and the
+  // mailbox. Those facts were about the old link, and the app would take them for facts about the
+  // new one.
   engineLink.relinking?.listeners.add(() => {
     const mailbox = latest.mailbox && ({ mailbox: 'checking', isInMailbox: false } as const)
     if (latest.isKnown) update({ ...latest, ...mailbox, online: [], isShared: false })
@@ -48,9 +50,10 @@ export function groupState(
       .call('group', { signal, back: async state => set(update(state)) })
       .catch(() => undefined)
   }
-  // While there is a subscriber, a snapshot returns what that subscriber was last told. A fresh
-  // read could show React a passing state that the subscription never reports. No later event would
-  // correct it, and it would stay on the screen.
+  // While there is a subscriber, a snapshot returns what that subscriber was last told, and does
+  // not read the state afresh. Say that the state goes from A to B and back so quickly that the
+  // subscription reports nothing. A fresh read in between would make React draw B. No event would
+  // follow, so B would stay on the screen.
   const snapshot = (): GroupState => (subscription?.aborted === false ? latest : read())
   return untilStopped(engineLink.stopped, live(latest, follow, snapshot), (_reason, last) => ({
     ...last,

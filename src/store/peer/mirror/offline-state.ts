@@ -1,6 +1,7 @@
 /**
- * The observable behind `peer.offline()`: this tab's copy of the state of the lists that
- * `keepOffline` has named. The running peer sends each change.
+ * The observable behind `peer.offline()`. An app calls `keepOffline` to have lists stored on the
+ * device, and this state says whether they are ready, and how many bytes they take. The running
+ * peer, which may be in another tab, sends each change to the callback `back`.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { live, type Live } from '../../support/live.ts'

@@ -1,8 +1,8 @@
 /**
- * Delays the start of the *engine*, the code that runs the peer, so that a page can first draw its
- * cached data straight from the database (`early-reads.ts`). Loading the engine's script and
- * indexing all cached copies would otherwise keep the main thread from drawing the first rows.
- * `tab.ts` owns this class.
+ * Gives a page a *head start* on its *engine*, the code that runs the peer. The engine's start is
+ * delayed, so that the page can first draw its cached data straight from the database
+ * (`early-reads.ts`). Loading the engine's script and indexing all cached copies would otherwise
+ * keep the main thread from drawing the first rows. `tab.ts` owns this class.
  *
  * One read often leads to the next: an app reads its teams, draws them, and then reads the tasks of
  * one team. So the engine does not start after the first read, but when the reads have paused for
@@ -50,8 +50,8 @@ export class HeadStart {
   }
 
   /**
-   * Resolves when the reads have paused, or the head start has ended. `tab.ts` awaits this between
-   * the stages of the engine's start.
+   * Resolves when the reads have paused, or the head start has ended. If no read has begun yet, it
+   * resolves at once. `tab.ts` awaits this between the stages of the engine's start.
    */
   wait(): Promise<void> {
     return this.atMost(this.#pause?.promise)

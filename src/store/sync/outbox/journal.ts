@@ -1,6 +1,6 @@
 /**
- * Opens the *journal*, a device's log of its acknowledged dependent writes. A *dependent write* is
- * one that the outbox sends only after all earlier work, such as an app's action
+ * Opens the *journal*, a device's log of its acknowledged dependent writes. A *dependent write*,
+ * such as an app's action, is sent only after the device's earlier writes and uploads have arrived
  * (`dependent-writes.ts`). If the servers are restored from a backup, they may lose such writes,
  * and the journal tells the device which ones to send again.
  *
@@ -19,7 +19,9 @@ export function openJournal(
 ): Journal | undefined {
   return platform.outboxPolicy?.openJournal({
     wallMs: () => clock.wallMs(),
+    // A peer that uses no tickets may read every key.
     mayRead: key => tickets?.grants('read', key) !== false,
+    // Damaged rows are skipped without a report.
     rows: prefix => intactRows(storage, { prefix: metaKey(prefix) }, () => undefined),
     write: rows =>
       storage.write(
