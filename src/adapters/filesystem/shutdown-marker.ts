@@ -1,13 +1,15 @@
 /**
- * The clean-shutdown marker, which records the log lengths when a database is closed. The logs are
- * LevelDB's write-ahead logs. Without the marker, a log that has lost acknowledged commits from its
- * end would look like one whose last write a crash has cut short, which is harmless.
+ * The clean-shutdown marker, which records the lengths of LevelDB's write-ahead logs when a
+ * database is closed. A log can be cut short in two ways. A crash may interrupt its last write,
+ * which is harmless, because that write was not acknowledged. Or damage may remove acknowledged
+ * commits from its end. Without the recorded length, the two would look alike.
  *
  * LevelDB never writes to a log again after it was closed, so an old marker stays true and need not
  * be removed. A missing or damaged marker is ignored.
  *
- * The marker also identifies the files that it was left in, so that a copy of the folder can be
- * told from the original.
+ * The marker also has a fingerprint of the database's files, so that a copy of the folder can be
+ * told from the original. A copy, such as a restored backup, may lack writes that other peers know
+ * this peer to have had.
  */
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

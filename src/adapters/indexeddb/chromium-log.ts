@@ -3,17 +3,18 @@
  *
  * Chromium keeps IndexedDB in LevelDB: changes are appended to a log, which is read at the next
  * start. A browser that is killed in the middle of an append leaves half a record at the log's end.
- * The next start takes that for the end, which is right, but goes on appending behind it; the start
- * after that finds the half record in the middle, takes the whole database for corrupt, and deletes
- * every database of the origin. (`Reusing old log` and then `Corruption: checksum mismatch` in
- * Chromium's own logs; reproduced in indexeddb-crash.test.ts.)
+ * At its next start, Chromium rightly ignores the half record, but appends new records behind it.
+ * One start later, the half record is therefore in the middle of the log. Chromium takes that for
+ * corruption, and deletes every database of the origin. (Its own logs say `Reusing old log` and
+ * then `Corruption: checksum mismatch`. indexeddb-crash.test.ts reproduces it.)
  *
- * LevelDB begins a new log at the first write after the old one has 4 MiB. So after an unclean
- * shutdown more than that is written, to a database of its own that is then deleted. Nobody waits
- * for it. A deletion alone mostly begins a new log too, but on a busy machine not always.
+ * LevelDB begins a new log at the first write after the old one has 4 MiB. So this file writes more
+ * than that to a scratch database, and then deletes that database. The deletion alone mostly begins
+ * a new log too, but on a busy machine not always.
  *
- * A page that ends has no time to close its storage. `checked-storages.ts` tells a reload from an
- * unclean shutdown.
+ * `indexeddb-storage.ts` starts this in the background when it finds that a storage was left open.
+ * A mere reload also leaves it open, because a page that ends has no time to close its storage. A
+ * reload tears no log, so `checked-storages.ts` recognises it, and this work is then skipped.
  */
 import { deleteDB, openDB } from 'idb'
 

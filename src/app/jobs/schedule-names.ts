@@ -1,8 +1,11 @@
 /**
  * Stores the names of the app's cron schedules at each start, to detect those that a deploy has
- * added. A run that was missed in an outage is caught up. But if a schedule is removed in May and
- * put back in July, its stored checkpoint still says May, and its June run must not be caught up.
- * So a schedule that the last start did not have skips all runs until now.
+ * added.
+ *
+ * Each schedule has a stored *checkpoint*, the time up to which it has been handled. A job that was
+ * due since then, as during an outage, is caught up. But if a schedule is removed in May and put
+ * back in July, its checkpoint still says May, and its June job must not be caught up. So if the
+ * last start did not have a schedule, its checkpoint is moved to the time of this start.
  */
 import { pause } from '../../store/support/pause.ts'
 import { anyJson } from '../actions/stored.ts'

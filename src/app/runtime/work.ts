@@ -3,7 +3,10 @@ import type { Problem } from '../../store/api/parts.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { live, type Live } from '../../store/support/live.ts'
 
-/** Typed text that the device's disk has not taken. `discard` ends the sync of its document. */
+/**
+ * Text that a user has typed into a shared document, and that the device's disk has not taken.
+ * `discard` ends the sync of that document.
+ */
 export interface DocumentProblem extends Problem {
   readonly kind: 'document'
   /** The key of the document. */
@@ -18,7 +21,10 @@ export function stateOfAll(all: readonly SyncState[]): SyncState {
   return states.find(state => all.includes(state)) ?? 'on the server'
 }
 
-/** A live value that is computed from others. `read` must return the same object until it changes. */
+/**
+ * A live value that `read` computes from `sources`. As long as the computed value is unchanged,
+ * `read` must return the same object.
+ */
 export function following<Value>(
   sources: readonly Live<unknown>[],
   read: () => Value

@@ -88,8 +88,9 @@ export const eraseCommand: Command = {
 }
 
 /**
- * Stores an order, and polls until a back end has carried it out. Afterwards it takes the order
- * back, unless that is an erasure, which must be completed in any case.
+ * Stores an order, and polls until a back end has carried it out. A back end stores answers only
+ * for an order with `isAwaited`. When the wait ends, also by an error, the order is deleted. Only
+ * an order to erase stays, because an erasure must be completed in any case.
  */
 async function submitOrder(
   access: Access,
@@ -108,6 +109,8 @@ async function submitOrder(
     for (let hasBegun = false; ; await pause(waitMs.poll)) {
       if (signal.aborted) throw new StoreError('ERR_ABORTED', `Interrupted.${consequence}`)
       const { values } = await access.get(answerKey, {})
+      // Several back ends may answer. `bestOf` prefers a success to an error, and an error to the
+      // empty answer that only says that a back end has begun.
       const answer = bestOf(values.map(bytes => JSON.parse(textOf(bytes) ?? '{}') as Answer))
       if (answer?.done) return answer.done.erasure
       if (answer?.error)

@@ -70,10 +70,13 @@ export const listCommand: Command = {
             invocation.switch('json') ? printableJson(itemJson(item)) : itemLines(item)
           )
         isEmpty &&= page.items.length === 0
+        // `'kept'` says that no owner answered, so the page comes from the peer's own copies.
         isCached ||= page.from === 'kept'
         isWhole &&= page.isWhole
       }
-      // The advice is optional: it reads the teams, which a client may be forbidden to do.
+      // A list may look empty because the colon in its team's id lacks the backslash. `adviceFor`
+      // then suggests the right name. Its failure is ignored, because it reads the teams, which a
+      // client may be forbidden to do.
       const advising = isEmpty && !isCached ? adviceFor(access, decodeUtf8(list) ?? '') : undefined
       const advice = await advising?.catch(() => undefined)
       if (advice !== undefined) terminal.note(advice)

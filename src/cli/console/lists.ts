@@ -49,7 +49,7 @@ export async function listsOf(
 
 /**
  * Finds the plain key of this name, the item of this name in each list, and the user with this id
- * or address.
+ * or email address.
  */
 export async function find(
   store: Store,

@@ -87,8 +87,11 @@ export interface Opened extends Named {
     readonly writer: string | undefined
     readonly atMs: number
   }[]
+  /** True if the app's model declares the entry's collection. */
   readonly isInModel: boolean
+  /** The vector clock of this read, in base64url. The request `delete` sends it back. */
   readonly context: string
+  /** The time, size and expiry of each of the entry's concurrent values. */
   readonly writes: readonly {
     readonly atMs: number
     readonly bytes: number
@@ -99,9 +102,9 @@ export interface Opened extends Named {
 /** The result of a search for an id. */
 export interface Found {
   readonly rows: readonly Row[]
-  /** The user who has this address or id, if the accounts are in the store. */
+  /** The user who has this email address or id, if the accounts are in the store. */
   readonly account: Readonly<Record<'id' | 'name' | 'email', string>> | undefined
-  /** The teams of the user who has this name or address. */
+  /** The teams of the user who has this name or email address. */
   readonly teams: readonly Team[]
   /** Why some rows may be missing. */
   readonly gap: string | undefined
@@ -113,6 +116,7 @@ export interface Stuck {
   readonly kind?: string
   readonly name: string
   readonly user: string
+  /** The action's function that fails: `decide` or `apply`. */
   readonly stage: string
   readonly attempts: number
   readonly error: string
@@ -142,6 +146,7 @@ export interface Readings {
   entry: [{ readonly key: string }, Opened]
   find: [{ readonly id: string; readonly showsInternal: boolean }, Found]
   team: [{ readonly id: string }, { readonly members: readonly Member[] }]
+  /** `isPaused` says that an operator or a restore has paused the app's back ends. */
   actions: [Nothing, { readonly stuck: readonly Stuck[]; readonly isPaused: boolean }]
 }
 

@@ -93,7 +93,7 @@ async function itemsOf(
     to: concatBytes(prefix, Uint8Array.of(0xff))
   }
   const cursorBound = query.has('cursor') && { [reverse ? 'to' : 'from']: query.bytes('cursor') }
-  // One row more than a page shows whether there is a next page.
+  // The range asks for one extra row. If that row exists, there is a next page.
   const range = { ...prefixBounds, ...cursorBound, reverse, limit: rowsMax + 1, signal }
   const found: (Stored & { readonly item: Uint8Array })[] = []
   let isCurrent = true

@@ -16,10 +16,11 @@ const retryMs = 250
 export async function groupArrival(dependencies: DocDependencies, reader: Reader): Promise<void> {
   const { peer, environment, signal } = dependencies
   const group = peer.group({ progress: true })
-  // A device's *first sync* is complete once it has all that one other member has. That is not
-  // enough, for two reasons. That member may be an empty newcomer, so nobody else may still be
-  // sending (`isReceiving`). And a returning member has completed her first sync long ago, while
-  // today's text may be only in the group's mailbox at the relay, so that must have been checked.
+  // The group's data is on the device when three things hold. First, the device's *first sync* is
+  // complete, which means that it has all that one other member has. Second, no member is still
+  // sending to it (`isReceiving`), because that one member may have been an empty newcomer. Third,
+  // the group's mailbox at the relay has been checked. A returning device has completed its first
+  // sync long ago, and today's text may be only in the mailbox.
   await until(
     group,
     ({ isKnown, isReceiving, mailbox, firstSync = 'complete' }) =>
@@ -48,6 +49,8 @@ async function hasApplied(
     entries.push(...page.entries)
     from = page.next
   } while (from !== undefined)
+  // `reader.key` is the document's key as the reader has last seen it, and `reader.stored` has the
+  // log's records that it has seen. A `version` identifies one such record.
   const dots = new Set(reader.key?.siblings.map(({ dot }) => dot))
   const versions = new Set(reader.stored.map(({ version }) => version))
   return (

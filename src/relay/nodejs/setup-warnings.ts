@@ -3,7 +3,8 @@
  *
  * The relay's limits count per client address. Behind a proxy, that address comes from the header
  * `X-Forwarded-For`, which is believed only from the proxies that the operator has named. If that
- * goes wrong, all users of the proxy share one limit. A *hop* is one address in that header.
+ * goes wrong, all users of the proxy share one limit. Each address in that header is a *hop*. The
+ * limits take the last hop that is not a named proxy for the client.
  */
 import type { IncomingMessage } from 'node:http'
 import { noUpgradeText } from '../../adapters/net/failure-texts.ts'
@@ -31,10 +32,11 @@ export class SetupWarnings {
   /** The warnings that were given already, so that none is repeated. */
   readonly #messagesByKind = new Multimap<string>()
   /**
-   * For each address that the limits took for a client, the entry before it in its latest
-   * `X-Forwarded-For`. Say that a CDN stands in front of the operator's proxy, and is not named.
-   * The header is then `Ada, CDN` for one request and `Ben, CDN` for the next, and both count as
-   * the CDN. So if the entry before an address changes, that address is probably a further proxy.
+   * Detects a proxy that the operator has not named, such as a CDN in front of her own proxy.
+   * `X-Forwarded-For` is then `Ada, CDN` for one request and `Ben, CDN` for the next, and the
+   * limits take the CDN for the client of both. This map goes from that supposed client to the hop
+   * before it in the latest request, here from the CDN to Ben. If that hop changes, the supposed
+   * client is probably a proxy.
    */
   readonly #lastClientByHop = new RecentMap<string, string>(rememberedHopsMax)
 
@@ -47,7 +49,9 @@ export class SetupWarnings {
   /** Looks at a peer's WebSocket request for a proxy that hides its clients' addresses. */
   checkUpgrade({ socket, headers, rawHeaders }: IncomingMessage): void {
     const host = hostOf(socket)
-    // `undefined` means that the request names no forwarded client.
+    // `undefined` means that the request names no forwarded client. `isTrusted` says that the
+    // header came from a named proxy. An untrusted header gets a warning only if it came from a
+    // private address.
     const client = this.#clientOf(host, headOf('/', rawHeaders, Buffer.alloc(0)))
     if (client === undefined) {
       // An https page can only open an encrypted WebSocket. If this socket is not encrypted, a

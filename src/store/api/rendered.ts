@@ -4,7 +4,10 @@
  */
 import type { Remarks } from './remarks.ts'
 
-/** One sibling of an entry. Here and below, bytes are a text with one character for each. */
+/**
+ * One sibling of an entry. In the types of this file, bytes are written as a string with one
+ * character for each byte.
+ */
 export type RenderedWrite = readonly [
   dot: string,
   requestId: string,
@@ -21,7 +24,10 @@ export interface RenderedRows<Value = unknown> {
   /** When the read began, in milliseconds since 1970. */
   readonly readAt: number
   readonly entries: readonly ({ readonly id: string; readonly value: Value } & Remarks<Value>)[]
-  /** By these, a device tells whether its own copy is newer, and merges its unsent edits. */
+  /**
+   * The stored siblings of each entry. A device uses them to tell whether its own copy is newer,
+   * and to merge its unsent edits.
+   */
   readonly writes: readonly (readonly [id: string, siblings: readonly RenderedWrite[]])[]
 }
 

@@ -24,16 +24,25 @@ export class DroppedFields {
     this.#onDropped = onDropped
   }
 
+  /** Called when an entry with unknown fields has been read as the object `value`. */
   noteRead(place: NodeAddress, value: unknown): void {
     this.#origins.set(Object(value) as object, place)
   }
 
+  /**
+   * Called for each put. It is a step of a move if `value` was read from an entry with another id,
+   * or from another collection. Another scope of the same collection does not count.
+   */
   notePut(list: string, id: unknown, value: unknown): void {
     const from = this.#origins.get(value as object)
     if (from !== undefined && (from.id !== id || collectionOf(from) !== collectionOf({ list })))
       this.noteStep(from, 'put')
   }
 
+  /**
+   * Records that the entry at this address was deleted, or that its value was put elsewhere. If the
+   * other step came before, the move is complete.
+   */
   noteStep({ list, path }: NodeAddress, step: MoveStep): void {
     if ((this.#lastSteps.get(path) ?? step) !== step) this.#onDropped(list)
     this.#lastSteps.set(path, step)

@@ -25,8 +25,8 @@ export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolea
   const [baseValue, ownValue, theirValue] = [base, own, theirs].map(node =>
     latest(childOf(node, REGISTER_NODE).values)
   )
-  // The edit replaces their value only if both have changed the register, to different values, and
-  // theirs is not the later one.
+  // The edit replaces their value only if both have changed the register, to different values. The
+  // later value wins the merge, so the `if` below also compares the times.
   const isChangedByBoth =
     ownValue?.[JSON_TEXT] !== baseValue?.[JSON_TEXT] &&
     theirValue?.[JSON_TEXT] !== baseValue?.[JSON_TEXT] &&
@@ -40,11 +40,16 @@ export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolea
     theirValue[TIME] <= ownValue[TIME]
   )
     return true
+  // The same check runs on each field of a record and each key of a map (`isEntry`). `old` is that
+  // child in the stale copy, and `other` is the child as the others have left it.
   return [...own.children].some(([name, child]) => {
     if (!isFieldOrKey(name)) return false
     const old = childOf(base, name)
     const other = childOf(theirs, name)
     if (!isEntry(name) || old === emptyNode) return overwrites(old, child, other)
+    // This is a map's key that the stale copy already had. Its `values` record its last edits, so
+    // they differ if this edit has touched it. If the others have removed the key meanwhile
+    // (`emptyNode`), the edit would bring it back.
     const isEdited = String(old.values) !== String(child.values)
     return isEdited && (other === emptyNode || overwrites(old, child, other))
   })

@@ -16,8 +16,12 @@ const graceMs = 8_000
 export class JoinAddresses {
   readonly #clock: Clock
   readonly #logger: Logger | undefined
+  /** All join addresses, as text. */
   readonly #texts = new Set<string>()
-  /** Entries that have not answered yet: the peer id, or the address if it has none. */
+  /**
+   * The join addresses that have not led to a peer yet. One that names a peer is listed by that
+   * peer's id, and any other by its text.
+   */
   readonly #awaited = new Set<string>()
   /** Cancels the pending warning of each failed address. */
   readonly #warnings = new Map<string, () => void>()

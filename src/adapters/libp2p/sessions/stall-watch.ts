@@ -9,7 +9,10 @@
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
-/** What is sent this soon after something arrived is a reply, which expects no answer. */
+/**
+ * A message that is sent within this time after one has arrived is taken for a reply. A reply
+ * expects no answer, so it does not start the watch.
+ */
 const replyMs = 50
 /** Most answers come within this time, and then no ping is needed. */
 const pingAfterMs = 750
@@ -55,10 +58,12 @@ export class StallWatch {
     this.#cancel?.()
   }
 
+  /** Called for a message that is sent. It starts the watch, unless the message is a reply. */
   sending(): void {
     if (this.#options.clock.monotonicMs() - this.#heardMs >= replyMs) this.expectAnswer()
   }
 
+  /** Starts the watch, unless it runs already. */
   expectAnswer(): void {
     if (this.#state !== 'answered') return
     this.#state = 'sent'

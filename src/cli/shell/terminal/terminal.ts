@@ -1,6 +1,9 @@
 /**
  * The outside of the program as its commands see it: three streams, the working folder, and the
  * stop signal. A test passes its own; `program.ts` passes the process.
+ *
+ * Text is *made printable* by escaping the characters that could act on a terminal, because keys
+ * and values come from other peers.
  */
 import process from 'node:process'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -67,6 +70,8 @@ export class BrokenPipe extends Error {
 /** A {@link Terminal} over this process. */
 export function processTerminal(): Terminal {
   const interrupted = interruptions()
+  // Without a listener, a stream's error would crash the process. `write` learns of a failure of
+  // standard output by its callback.
   process.stdout.on('error', () => {})
   process.stderr.on('error', () => {})
   const drawing = drawnLine()

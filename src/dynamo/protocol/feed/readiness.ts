@@ -5,7 +5,7 @@
  *
  * An ordinary read merges the replies of several owners, so Ben's reply makes up for an item that
  * Ada lacks. A feed reads only one owner. If Ada served it while her copies were still arriving,
- * the follower would take the missing items for absent.
+ * the feed's reader would conclude that the missing items do not exist.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Gaps } from '../handoff/gaps.ts'
@@ -22,7 +22,8 @@ export interface ReadinessDependencies {
 /**
  * Returns true if this peer has the whole list, so that an absent item is really absent. It must
  * own the partition, must not doubt its copies after a long absence (`isClosed`), and must have no
- * *gap* there, which means that not all copies have arrived yet (`../handoff/gaps.ts`).
+ * *gap* there. It has a gap while some copies of the partition may not have arrived yet
+ * (`../handoff/gaps.ts`).
  */
 export function holdsList({ routing, gaps }: ReadinessDependencies, partition: number): boolean {
   return !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
@@ -48,15 +49,15 @@ function leavesItToOthers(routing: Routing, partition: number): boolean {
 /**
  * Returns true if this owner may be missing writes of the list. Either it reaches no other owner,
  * or it has lately found a reachable one to be ahead (`co-owners.ts`), and its own copy has not
- * changed since. With full replication the answer is always false.
+ * changed since. A full replica, which reads alone in any case, always answers false.
  */
 export function mayLag(
   { routing, io }: ReadinessDependencies,
   { partition, tally, lag }: ListLog
 ): boolean {
   if (isFullReplica(routing)) return false
-  // `tally.sum` is the present hash of this copy of the list. `lag.sum` was its hash when the owner
-  // `lag.behind` was found to be ahead.
+  // `lag.behind` is the owner that this peer was found to be behind. `lag.sum` was the hash of this
+  // peer's copy of the list at that time, and `tally.sum` is its present hash.
   const isStillBehind = lag !== undefined && lag.sum === tally?.sum && io.now.ms < lag.untilMs
   if (isStillBehind && routing.isReachable(lag.behind)) return true
   const owners = routing.ring().owners(partition)

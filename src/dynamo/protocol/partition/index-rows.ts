@@ -15,7 +15,7 @@ export const indexHeaderBytes: number = 1 + positionBytes
 
 export type IndexRange = Pick<Page, 'prefix' | 'before'> & { readonly after: Uint8Array }
 
-/** Writes a key's index row, or deletes it without a hash. */
+/** Writes a key's index row. If `hash` is `undefined`, it deletes the row. */
 export function indexOperation(
   key: Uint8Array,
   hash: Uint8Array | undefined,
@@ -41,7 +41,10 @@ export function indexedKeys(rows: readonly ScannedRow[]): readonly Uint8Array[] 
   return rows.filter(isIndexRow).map(({ key }) => partOfBytes(key, indexHeaderBytes))
 }
 
-/** The index rows whose positions begin with the `depth` bits of `prefix`, up to 48. */
+/**
+ * The range of the index rows below one node of the Merkle trie. Their positions all begin with the
+ * same `depth` bits, at most 48, and `prefix` is those bits as a number.
+ */
 export function indexRange(depth: number, prefix: number): IndexRange {
   const width = 2 ** (48 - depth)
   const end = (prefix + 1) * width
@@ -52,6 +55,7 @@ export function indexRange(depth: number, prefix: number): IndexRange {
   }
 }
 
+/** A bound for a scan: the byte `t`, and then the 48 bits of `place`, highest first. */
 function boundAt(place: number): Uint8Array {
   const key = new Uint8Array(7)
   key.set(prefixes.index)

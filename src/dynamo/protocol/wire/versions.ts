@@ -5,8 +5,11 @@
  * A new version only adds. A new field of a message is optional, and its schema names the version
  * that added it as `since`, so it is left out for older peers. A new message is sent only where
  * {@link WireVersions.with} allows it. So one strict reader serves all versions, and no code for an
- * old format is kept. A dialler's hello, member records and stored records cannot change this way:
- * they are read before the negotiation, or are signed or hashed.
+ * old format is kept.
+ *
+ * Three things cannot gain a field this way. The hello of the peer that dials is read before a
+ * version is agreed. Member records and stored records are signed or hashed, so their bytes must be
+ * the same for every peer.
  *
  * A release raises `max` by one at most, and keeps `min` at or below the `max` of the release
  * before it, so that a ring can upgrade server by server. When `min` rises to 8, each `since` of 8

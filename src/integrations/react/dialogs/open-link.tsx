@@ -18,12 +18,14 @@ interface LinkOpenerProps {
 
 /**
  * The screen of `useLinkOpening`, with its questions and errors. After an error, it links to the
- * address `home`. Replace the page's address in `onDone`, since it has a secret.
+ * address `home`. Replace the page's address in `onDone`, because the link in it has a secret.
  *
  * @example const screen = <LinkOpener link={location.href} home='#/' onDone={opened => location.replace(`#/${opened?.id ?? ''}`)} />
  */
 export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
   const { groups, words, icons } = useDialogs()
+  // `answer` takes the user's yes or no. After an error, `answer(true)` tries again. If the link
+  // claims to be the new link of one of her groups, `replaced` is that group.
   const { question, replaced, error, answer } = useLinkOpening(groups, link, onDone)
   // A link that is damaged, used or withdrawn stays that way, so it gets no "Try again".
   const isFinal = isStoreError(error) && error.code === 'ERR_INVITE'

@@ -25,9 +25,12 @@ export function heirsOf({ ringPeer }: Run): readonly PeerId[] {
 }
 
 /**
- * Begins to leave. `heirs` are the other members at the time when `leave()` was called. That call
- * first waits for the outbox to be sent, and some of them may have been evicted during the wait.
- * The present ring would no longer show those, so the caller passes them in.
+ * Begins to leave. `heirs` are the other members at the time when `leave()` was called.
+ *
+ * The caller passes them in, because `leave()` first waits for the outbox to be sent, and the ring
+ * may change meanwhile. Say that Ada's only heir, Ben, is evicted during that wait. By the present
+ * ring she is simply the last member, who may leave at once. But she has the only copies, and Ben
+ * may come back for them. Knowing of Ben, the protocol does not let her leave end.
  */
 export function depart(
   { driver, events, options, ringPeer }: Run,
@@ -38,7 +41,7 @@ export function depart(
   const peers = ringPeer
     .ring()
     .members.flatMap(({ peerId }) => (isWaitedFor(peerId) ? [peerId] : []))
-  // A client has nothing to hand over.
+  // A peer with the weight 0, such as a client, has nothing to hand over, and so gets no warning.
   if (peers.length > 0 && options.weight > 0)
     options.logger.warn(
       'leaving waits for members that do not answer: ' +

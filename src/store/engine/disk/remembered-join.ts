@@ -3,8 +3,9 @@
  * the option `join`. Nobody can dial a page, so the page must always find the cluster itself.
  *
  * The storage also has a record of each member, with its addresses, but those are not enough. A
- * server may be behind a proxy, or have a new identity. And a page dials a private address only if
- * its `join` addresses led to such a network.
+ * server may be behind a proxy, or have a new identity. Its address may also be in a private
+ * network. A page dials such an address only if it has itself joined by a private address, because
+ * another peer could otherwise make it probe its user's network.
  */
 import { decodeUtf8, encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'

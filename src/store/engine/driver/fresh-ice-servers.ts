@@ -38,7 +38,8 @@ export function freshIceServers(
     servers = given ?? servers
   }
   return async () => {
-    // By the wall clock, which goes on while a device sleeps.
+    // The age of the result is measured by the wall clock, which goes on while a device sleeps.
+    // That clock can also be set back, so a large difference in either direction counts as old.
     if (asked === undefined || Math.abs(clock.wallMs() - asked.atMs) > iceMs.fresh)
       asked = { atMs: clock.wallMs(), done: ask() }
     await atMost(clock, iceMs.wait, asked.done)

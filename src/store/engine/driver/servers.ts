@@ -16,7 +16,10 @@ export function hasServers({ ringPeer }: Pick<Run, 'ringPeer'>): boolean {
   return ringPeer.ring().members.some(({ peerId }) => ringPeer.isDurable(peerId))
 }
 
-/** The durable members that have their copies: a leaving one counts, and a joining one does not. */
+/**
+ * The durable members of the serving ring. A leaving server still counts, and a joining one, which
+ * is still receiving its copies, does not count yet.
+ */
 export function servingServers(routing: Routing): readonly PeerId[] {
   return routing
     .rings()
@@ -43,6 +46,8 @@ export function serverCopies(
   key: Uint8Array
 ): Promise<readonly StoredRecord[]> {
   const { driver, ringPeer } = dependencies
+  // The `true` asks for a digest: the record's context and dots, with only tiny values. If a server
+  // does not reply, the call's result is a string.
   const ask = (server: PeerId) =>
     ringPeer.rpc.call(server, id => fetchOf(id, key, undefined, true), 'fetched', waits.replyMs)
   return new Promise((resolve, reject) => {

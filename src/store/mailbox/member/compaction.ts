@@ -48,8 +48,9 @@ export function segmentsToCompact(segments: readonly SegmentUsage[]): readonly s
 
 /**
  * Estimates how many bytes the relay would free if each segment were rewritten. An entry that one
- * of the `pending` uploads is about to replace counts as garbage already. The segment with most
- * garbage comes first, and those without any are left out.
+ * of the `pending` uploads is about to replace counts as garbage already. An upload's `place` is
+ * the ring position of its key, by which entries are looked up. The segment with most garbage comes
+ * first, and those without any are left out.
  */
 export function garbageOf(
   names: readonly string[],
@@ -63,6 +64,8 @@ export function garbageOf(
     .map(name => {
       const { bytes, liveBytes } = contents.usageOf(name)
       const garbageBytes = bytes - liveBytes + (outdated.get(name) ?? 0)
+      // `bytes` and `garbageBytes` are sizes before compression. So the share of garbage is applied
+      // to the segment's size at the relay, which is part of its name.
       return { name, storedBytes: (segmentBytesOf(name) * garbageBytes) / Math.max(bytes, 1) }
     })
     .filter(({ storedBytes }) => storedBytes > 0)

@@ -21,9 +21,13 @@ export class News {
   /** The pushed segments, by name. */
   readonly segments: RecentMap<string, Uint8Array> = new RecentMap(appendsMax)
   #changes: readonly ListingChange[] = []
-  /** The name of the newest segment, or `''` for an empty mailbox. */
+  /**
+   * The name of the newest segment, or `''` for an empty mailbox. It is `undefined` if the relay
+   * has pushed nothing since the news were last cleared.
+   */
   #head: string | undefined
 
+  /** True if there are no news. It does not say that the mailbox is empty. */
   get isEmpty(): boolean {
     return this.#head === undefined
   }

@@ -4,8 +4,8 @@
  *
  * Say that Ada replaces a door code by one that expires, while Ben is away and still has the old
  * code. If her backup had nothing of that key, his copy would bring the old code back after a
- * restore. So the backup gets a *grave* in place of the expired value, which is a record that the
- * earlier writes are deleted (`predecessors.ts`).
+ * restore. So the backup gets a *grave* in place of the expired value. The grave says that the
+ * writes which this value has superseded are deleted (`predecessors.ts`).
  */
 import { position } from '../../../dynamo/core/ring/position.ts'
 import { tombstoneOfPredecessors } from '../../../dynamo/core/versions/predecessors.ts'
@@ -19,6 +19,10 @@ export interface ExpiredCopy {
   readonly record: StoredRecord
 }
 
+/**
+ * Returns `undefined` if the expired value has superseded nothing. A grave's `dugMs` is the cluster
+ * time at which it was made.
+ */
 export function graveOfExpired({ protocol }: Run, { key, record }: ExpiredCopy): Grave | undefined {
   const tombstone = tombstoneOfPredecessors(record)
   return tombstone && { place: position(key), dugMs: protocol.clusterMs, record: tombstone }

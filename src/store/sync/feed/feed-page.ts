@@ -17,8 +17,8 @@ export interface FeedItem {
    * `emptyRecord` for an item whose tombstone has been garbage-collected.
    *
    * To save bytes, a record with only one sibling may lack the list of writes that this sibling
-   * supersedes. Replicas need that list, so such a record should not be merged into a replica,
-   * unless it may be the last copy of the item that exists.
+   * supersedes. Replicas need that list, so such a record should not be merged into a replica. The
+   * exception is a record that may be the last existing copy of its item.
    */
   readonly record: WholeRecord
   /** True when the item has no value. */
@@ -35,8 +35,8 @@ export interface FeedPage {
   /** Where to resume once this page is applied, also in the middle of a reset. */
   readonly cursor: Uint8Array
   /**
-   * The whole list begins with this page, in key order and without deleted items. What it does not
-   * name is gone.
+   * True for the first page of a reset. The reset lists all items in key order, without the deleted
+   * ones. An item that none of its pages names is gone.
    */
   readonly reset: boolean
   /**
@@ -63,7 +63,8 @@ export interface FeedPage {
 
 export interface FeedOptions {
   /**
-   * The cursor of a page; or `'now'`, for later changes only, from the first current page on.
+   * Where the feed begins. With the `cursor` of an earlier page, it resumes after that page. With
+   * `'now'`, it gives only the changes that follow its first page with `isCurrent`.
    * @default a reset
    */
   readonly cursor?: Uint8Array | 'now' | undefined
@@ -72,9 +73,9 @@ export interface FeedOptions {
 }
 
 /**
- * The pages of one list. Nothing is queued for a slow reader. It outlives lost owners, connections
- * and storages, and ends when the signal aborts, the reader returns or the peer stops. It throws
- * only `ERR_FORBIDDEN`.
+ * The pages of one list. Nothing is queued for a slow reader. The feed goes on when an owner, a
+ * connection or a storage is lost. It ends when the signal aborts, the reader stops iterating or
+ * the peer stops. It throws only `ERR_FORBIDDEN`.
  *
  * A feed begins as not current, and gives no page until an owner answers.
  */

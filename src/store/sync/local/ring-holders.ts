@@ -2,8 +2,9 @@
  * Implements `holders.ts`, "which peers have this device's writes?", for a peer that stores only
  * some partitions of the ring, or none.
  *
- * For the peer's own writes the answer is simple. If the ring has a server, the outbox calls a
- * write *delivered* only once a server has it. So every delivered write is safe.
+ * For the peer's own writes the answer is simple. A write is *delivered* when the outbox is done
+ * with it. If the ring has a server, the outbox holds each write until a server has it, so every
+ * delivered write is on a server.
  *
  * But the peer's replica can have further copies: where it has coordinated a write, or has stood in
  * for an absent owner. Say that Ada's tab takes Ben's write while the server is down. The tab then
@@ -18,6 +19,10 @@ import { hasServers, servingServers } from '../../engine/driver/servers.ts'
 import type { Holders, KeyScope } from './holders.ts'
 
 export class RingHolders implements Holders {
+  /**
+   * Whether the outbox has let go of a write that only this device has acknowledged. Only a full
+   * replica (`group-holders.ts`) ever reports that.
+   */
   readonly hasSelfAcknowledged: boolean = false
   readonly #peer: RingPeer
 
@@ -25,27 +30,32 @@ export class RingHolders implements Holders {
     this.#peer = peer
   }
 
+  /** True if no key would be lost with this storage, because other members have them all. */
   get areAllShared(): boolean {
     return this.keysAtRisk(new Set(), []) === 0
   }
 
+  /** True if a server has every delivered write, which is so whenever the ring has a server. */
   get areAllOnServer(): boolean {
     return hasServers({ ringPeer: this.#peer })
   }
 
-  // The outbox must hold each write that no server has acknowledged, until a server has it.
+  // The outbox asks this when only peers other than servers have acknowledged a write, although the
+  // ring has a server. True tells it to hold the write until a server has it.
   needsOutbox(): boolean {
     return true
   }
 
+  /** The state of the first key in `scope` that no server has, if there is such a key. */
   stateOf(scope: KeyScope): SyncState {
     for (const [, state] of this.laggingKeys(scope)) return state
     return 'on the server'
   }
 
   /**
-   * Lists the keys that this peer still owes, by a hint, to each server that owns them. Hints are
-   * on the disk, so the answer survives a reload.
+   * Lists the keys that no server has yet: this peer has a hint for every server that owns the key.
+   * Hints are on the disk, so the answer survives a reload. `isReached` says that one of those
+   * servers is reachable.
    */
   *laggingKeys(scope: KeyScope): Generator<readonly [Uint8Array, SyncState]> {
     const { member } = this.#peer
@@ -59,6 +69,10 @@ export class RingHolders implements Holders {
     return () => true
   }
 
+  /**
+   * True if a backup must not lose this peer's copy of the key, because the owners may lack it.
+   * That is so if the copy has a hint, or if this peer holds it without being an owner.
+   */
   mayBeOnlyHere(key: Uint8Array): boolean {
     return this.#peer.member?.hints.holds(key) === true || !ownsInEitherRing(this.#peer, key)
   }

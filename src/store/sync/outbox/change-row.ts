@@ -20,9 +20,13 @@ export function changeRowKey(entry: OutboxEntry): Uint8Array {
 
 /**
  * Returns `undefined` if the entry needs no such row. Beside the change, the row stores two flags
- * of the entry. `endsStep` says that the servers must validate this write before the next write of
- * its key. `wasBuiltOnLost` says that a rebase has taken writes which the owners had lost out of
- * its context.
+ * of the entry.
+ *
+ * `endsStep` says that the servers must validate this write by itself. So the next write of its key
+ * cannot replace it in the outbox.
+ *
+ * `wasBuiltOnLost` says that this write was based on earlier writes that the owners have lost, and
+ * that a rebase has therefore removed those writes from its context.
  */
 export function encodeChangeRow(entry: OutboxEntry): Uint8Array | undefined {
   const { request, endsStep, wasBuiltOnLost, change } = entry
@@ -39,6 +43,7 @@ export function encodeChangeRow(entry: OutboxEntry): Uint8Array | undefined {
  * its write's request id, which must match.
  */
 export function readChangeRow(entry: OutboxEntry, bytes: Uint8Array): boolean {
+  // The parsers below throw for a malformed row, and `ofDataTypes` then returns `undefined`.
   const isRead = ofDataTypes(() => {
     const [request, endsStep, wasBuiltOnLost, change] = list(parsed(textOf(bytes) ?? ''), 4)
     if (request !== entry.request) return false

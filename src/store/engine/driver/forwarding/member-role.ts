@@ -23,6 +23,7 @@ export function memberRole(dependencies: ForwardingDependencies): ForwardingRole
         handlers.connected(peer)
       },
       disconnected: peer => {
+        // The view lists the members, so a peer that is not in it was a client.
         const wasClient = ringPeer.view.get(peer) === undefined
         gateway.disconnected(peer, wasClient)
         if (!wasClient) clients.gatewayGone(peer)
@@ -32,6 +33,9 @@ export function memberRole(dependencies: ForwardingDependencies): ForwardingRole
       }
     },
     received: (from, lane, envelope) => {
+      // `gate` knows which connected peers were admitted as clients, and which as members. An
+      // envelope from a client is passed on. One from a member is either for a client of this
+      // gateway, or comes from a client of that member. Anybody else's envelope is dropped.
       if (ringPeer.gate.clients.has(from)) gateway.fromClient(from, envelope)
       else if (!ringPeer.gate.members.has(from)) return
       else if (envelope.isForClient) gateway.fromMember(from, lane, envelope)
