@@ -13,13 +13,15 @@ if (problem === undefined) {
   const keepsMailboxes = command === 'relay' && words.some(word => word.startsWith('--mailboxes'))
   // These commands run for long, and save memory with a smaller young generation in V8's heap.
   if (command === 'start' || keepsMailboxes) restartWithSmallYoungHeap()
-  // The compile cache speeds up later starts. Deno lacks the function, so it is not imported above.
+  // The compile cache speeds up later starts. Deno lacks `enableCompileCache`, and a static import
+  // of that name would fail there.
   const loader: { readonly enableCompileCache?: () => unknown } = await import('node:module')
   loader.enableCompileCache?.()
   const { main } = await import('./program.ts')
   await main(process.argv.slice(2))
 } else {
   process.stderr.write(`dynamesh: ${problem} [ERR_NODE_VERSION]\n`)
-  // This is `exitCode.config` of `shell/outcome/exit-code.ts`.
+  // This is `exitCode.config` of `shell/outcome/exit-code.ts`, which is not imported because this
+  // Node.js is too old for the rest of the program.
   process.exitCode = 78
 }

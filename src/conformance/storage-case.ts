@@ -4,15 +4,15 @@ import type { Storage } from '../dynamo/ports/storage.ts'
 /** A storage location, with hooks to manipulate it from outside. */
 export interface StorageUnderTest {
   /**
-   * A closed storage at this location. Each call may return a new object; a storage without an
-   * external location returns the same one.
+   * Returns a storage for this location that is not open yet. Each call may return a new object. A
+   * storage that has its data in the object itself, such as one in memory, returns the same one.
    */
   storage(): Storage
   /** Removes the location. All its storages are closed. */
   dispose(): Promise<void>
   /**
-   * Makes the closed location look as if a later release had written it. Leave out where there is
-   * no format.
+   * Makes the closed location look as if a later release had written it. Leave it out if the
+   * storage does not record the version of its format.
    */
   makeNewer?(): Promise<void>
   /** Undoes `makeNewer`. */

@@ -24,6 +24,6 @@ export function nameEngineFiles(): void {
     existsSync(join(__dirname, '../../../../module-error'))
     existsSync(join(__dirname, '../../../../node-gyp-build'))
   } catch {
-    // Only a bundle has `__dirname`.
+    // Outside a bundle this is an ES module, in which `__dirname` is not defined and throws.
   }
 }

@@ -38,8 +38,9 @@ export class RowSizes {
   }
 
   /**
-   * Takes the new sizes of the rows that a commit has changed. It updates only the rows that are in
-   * the cache already, because most new rows are never written again.
+   * Call after a commit, with the new sizes of the rows that it has changed. It corrects the rows
+   * that the cache has, and adds no others. Most new rows are never written again, so their sizes
+   * would never be asked for.
    */
   committed(sizes: ReadonlyMap<string, number>): void {
     sizes.forEach((bytes, text) => {

@@ -1,10 +1,12 @@
 /**
- * The stored form of a materialized view's reverse index (`reverse-index.ts`). A view turns each
- * input entry into rows in output lists, such as one list for each user. For each input entry, the
- * index stores the scopes of the lists that have a row for it. `into` is the name of the view's
- * output collection.
+ * The stored form of a materialized view's reverse index (`reverse-index.ts`).
  *
- * The scope of a user's list names that user. So this file also takes her scope out of the index
+ * A view turns each input entry into *rows*, which are entries of its output collection, `into`.
+ * Say that a task is assigned to Ada and Ben. The view writes one row into Ada's scope of `into`,
+ * and one into Ben's, both under the same id. The *index entry* with that id names these two
+ * scopes, so that the view can find the rows again.
+ *
+ * The name of a user's scope identifies her. So this file also takes her scope out of the index
  * when her account is erased.
  */
 import type { CodecCollection } from '../../store/api/collections.ts'
@@ -43,9 +45,12 @@ export async function eraseFromIndex(
   const write = { w: majorityOf(peer).write.w, signal }
 
   /**
-   * Takes the user's list out of one index entry, unless that list has the row again. The entry is
-   * read before the row is checked. If a running view writes the row and its index entry after that
-   * check, its write is concurrent with this one, and the merge keeps the user's list in the index.
+   * Takes the user's scope out of one index entry, unless a running view has meanwhile written a
+   * new row with this id into her scope.
+   *
+   * The view may also write such a row, and add her scope to the index entry, just after the check
+   * for the row. That is why the index entry is read first. The context of that read does not cover
+   * the view's addition, so the two writes are concurrent, and their merge keeps her scope.
    */
   async function removeFrom(id: string): Promise<void> {
     const { value = [], context } = await index.get(id, read)
@@ -53,7 +58,7 @@ export async function eraseFromIndex(
     const others = value.filter(each => each !== scope)
     if (others.length === 0) await index.delete(id, context, write)
     // A server whose disk is full takes only deletes, and may refuse this put. The erasure must
-    // finish all the same, and its second pass, an hour later, tries again.
+    // finish all the same. Each erasure is repeated an hour later, which tries this put again.
     else await index.put(id, context, others, write).catch(ignoring(/^ERR_QUOTA/))
   }
 

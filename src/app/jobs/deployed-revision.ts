@@ -2,10 +2,10 @@
  * Stores the model's *revision*, a number that the app raises when it changes its model, at each
  * start of a back end.
  *
- * `changes.ts` needs it when a back end is about to call a hook, and meets a value that its model
- * lacks, such as the status `'paid'` of an order. If the stored revision is above this back end's,
- * a deploy may be adding that status, and the call waits for a newer back end. Otherwise a deploy
- * has dropped the status, and waiting would not help.
+ * `changes.ts` needs it when a back end is about to call a hook for an entry that its own model
+ * does not allow, such as an order with the unknown status `'paid'`. If the stored revision is
+ * above this back end's, a deploy may be adding that status, and the call waits for a newer back
+ * end. Otherwise a deploy has dropped the status, and waiting would not help.
  */
 import { pause } from '../../store/support/pause.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
@@ -15,7 +15,7 @@ const retryMs = 2000
 
 /**
  * Reads the revision of the back end that has started last. After a rollback of the app, that is
- * the older, lower one.
+ * the older, lower one. Of concurrent values the highest counts, and without any the revision is 1.
  */
 export async function deployedRevision({ peer, signal }: ProposerDependencies): Promise<number> {
   const { texts } = await peer.get(revisionKey, { ...majorityOf(peer).read, signal })

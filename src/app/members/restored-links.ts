@@ -1,8 +1,11 @@
 /**
  * Cleans up invitation links after a restore. A backup may have a link that was withdrawn since, so
- * a restore revokes links (`afterRestore` in `team-state.ts`). That alone refuses a join. This task
- * *settles* each team with invitations, which rewrites the lists that pages read
- * (`memberships.ts`), so that no admin sees a revoked link as open.
+ * a restore revokes the open links (`afterRestore` in `team-state.ts`). Nobody can join by such a
+ * link, even before this task has run.
+ *
+ * But pages do not read a team's state. They read lists that are written from it, and the restored
+ * lists still show the links as open. So this task *settles* each team that has invitations, which
+ * rewrites those lists from the team's state (`memberships.ts`).
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
@@ -53,6 +56,7 @@ async function settleOnce(memberships: Memberships, signal: AbortSignal): Promis
       requestsAtOnce,
       async ({ id }) => {
         const { value } = await teamListOf(peer, id).get(aboutId, strict)
+        // The empty array names no user whose rows must be written even if they are unchanged.
         if ((value?.invitations ?? []).length > 0) await memberships.settle(id, [])
       },
       'continue'
@@ -60,5 +64,6 @@ async function settleOnce(memberships: Memberships, signal: AbortSignal): Promis
     teams += entries.length
     from = next
   } while (from !== undefined)
+  // A store without teams gets no checkpoint, so its next start looks for teams again.
   if (teams > 0) await peer.update(doneKey, () => restored, { signal })
 }

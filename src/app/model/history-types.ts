@@ -17,14 +17,18 @@ export interface HistoryOptions {
 /** Who has made a change, and when. */
 export interface ChangeOrigin {
   /**
-   * The user that your `login` has named. For an action, a hook or a job it is the user who has
-   * caused that. A command and other code of the back end have none.
+   * The user who has made the change, as your `login` has identified her. For an action, a hook or
+   * a job, it is the user who has caused it to run. It is `undefined` for a command, and for other
+   * code of the back end.
    */
   readonly user: string | undefined
   /**
-   * Stands in place of `user` after a restore, if this user's device has brought back a value that
-   * may have the lost edits of others too. One case is not told apart: if Ben's role is limited,
-   * and he and Ada have edited the same item of a map or a set, he is the `user` of both edits.
+   * Is set instead of `user` if the change may include the edits of other users. That happens only
+   * after a restore. Say that Ben's device has received an edit of Ada's, which the restore then
+   * loses. His next write brings her edit back, so the history says only that he has sent it.
+   *
+   * There is one exception. If Ben's role is limited, and he and Ada have edited the same item of a
+   * map or a set, the history names him as the `user` of both edits.
    */
   readonly sentBy?: string | undefined
   /**
@@ -43,7 +47,7 @@ export interface ChangeOrigin {
   readonly at: number
 }
 
-/** One change of an entry, or one burst of typing. */
+/** One record of a history, which is one change of an entry, or one burst of typing. */
 export interface HistoryLine<Value = unknown> extends ChangeOrigin {
   /** Unique among the records. It stays the same while a burst goes on. */
   readonly id: string
@@ -56,8 +60,9 @@ export interface HistoryLine<Value = unknown> extends ChangeOrigin {
   /** The same after the change. A deleted entry has `undefined`. */
   readonly after: Partial<Value> | undefined
   /**
-   * True if both are left out, because the record would exceed 500 KiB, they are no JSON, the
-   * history's quota is used up, or the entry was deleted on a full server.
+   * True if `before` and `after` are left out. That happens if the record would exceed 500 KiB, if
+   * the values are not JSON, if the history's quota is used up, or if the entry was deleted on a
+   * full server.
    */
   readonly lacksValues?: true
 }

@@ -20,11 +20,12 @@ export const replicaPolicy: ReplicaPolicy = {
   isSpareKey: isKeyOfRights,
   restorePointOf: key => {
     const name = reservedNameOf(key) ?? ''
-    // `'both'` merges the chosen backup with the latest one, so a user who has been erased since
-    // the chosen time stays locked out.
+    // Each erased user has a key that locks her out. These keys are taken from both backups, so a
+    // user who has been erased since the chosen time stays locked out.
     if (name.startsWith(reservedKeys.erasedUsers)) return 'both'
-    // Accounts come from the latest backup alone. If Ada has logged out since the chosen time, and
-    // the tombstone of her login has been reaped, a merge of both would revive that login.
+    // The lists of accounts, which have the users and their logins, come from the latest backup
+    // alone. If Ada has logged out since the chosen time, and the tombstone of her login has been
+    // reaped, a merge of both would revive that login. `partsOf` is defined only for list items.
     return name.startsWith(reservedKeys.accounts) && partsOf(key) !== undefined
       ? 'latest'
       : 'chosen'

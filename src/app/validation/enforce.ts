@@ -20,8 +20,9 @@ export interface Enforcement {
   /** The usage counters, which exist only with the option `space`. */
   readonly counts: Counts | undefined
   /**
-   * Saves the counts and ends the background work, which also ends with the peer. Await it before
-   * the peer stops, or the writes of the last moments wait for a recount. It never rejects.
+   * Saves the usage counters and ends the background work, which also ends with the peer. Await it
+   * before the peer stops. Otherwise the latest writes are missing from the stored usage, until a
+   * scan counts it anew. It never rejects.
    */
   stop(): Promise<void>
 }
@@ -39,8 +40,9 @@ export function enforceRules(
     if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
-  // `rememberFields` fills this map with the fields that earlier models had, so that the validator
-  // can tell a dropped field from one that only a later deploy will know.
+  // `rememberFields` fills this map with the fields that earlier models had. The validator needs
+  // them for a write with a field that this model lacks. If a later deploy may add the field, the
+  // write has to wait. If the field was dropped, the write must not wait.
   const earlier: EarlierFields = new Map()
   if (rules.model) void rememberFields(peer, rules.model, earlier, { signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.
@@ -59,7 +61,10 @@ export function enforceRules(
   }
 }
 
-/** An outage and a full server are reported elsewhere, and the count is tried again. */
+/**
+ * True for the errors of an outage or a full server. They are not passed to `onError`, because they
+ * are reported elsewhere, and the background work that has met them is tried again.
+ */
 const isTransientError = (error: unknown): boolean =>
   isStoreError(error) &&
   (['QuorumError', 'ClosedError'].includes(error.class) ||

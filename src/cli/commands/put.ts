@@ -1,7 +1,9 @@
 /**
  * `dynamesh put`: stores bytes under a key, or with the app's model edits a collection's entry.
- * Before it stores bytes, it reads the key, and the write supersedes the value that was read
- * (`write-context.ts`). A given context, or `--add-sibling`, takes the place of that read.
+ *
+ * A write of bytes needs a context, which says what it supersedes. By default the command reads the
+ * key to get one (`write-context.ts`). The user can instead give the context of an earlier read, or
+ * `--add-sibling` for a write that supersedes nothing.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { counted } from '../../dynamo/core/text/counted.ts'
@@ -75,6 +77,7 @@ export const putCommand: Command = {
     const model = invocation.switch('raw') ? undefined : await modelOf(invocation, terminal)
     await withAccess(invocation, terminal, async access => {
       const putting = { invocation, terminal, access, key, value }
+      // `putEntry` gives false if the model does not cover the key, which then gets plain bytes.
       if (model !== undefined && (await putEntry(putting, model))) return
       const result = await write(invocation, terminal, access, key, value)
       await report(invocation, terminal, key, value, result)
@@ -92,6 +95,7 @@ async function write(
 ): Promise<PutResult> {
   const isSibling = invocation.switch('add-sibling')
   const known = isSibling ? undefined : await writeContext(invocation, terminal, access, key)
+  // This refuses plain bytes where the app expects an entry or a shared document.
   if (!invocation.switch('raw')) await mustNotCorrupt(access, key, value, known?.read, terminal)
   if (terminal.interrupted.aborted)
     throw new StoreError('ERR_ABORTED', 'Interrupted before anything was written.')

@@ -247,8 +247,9 @@ export const startCommand: Command = {
     const album = invocation.switch('files') ? await import('../start/album.ts') : undefined
 
     // In a group with people, the owner can replace the invite link, and announces the new one in
-    // the roster. Each link is a cluster of its own, so `serveEachLink` stops the peer when the
-    // group moves, and calls back with a new peer for the new link.
+    // the roster. A peer belongs to the cluster of one link, and cannot change to another. So
+    // `serveEachLink` stops the peer when the link is replaced, and calls back with a new peer for
+    // the new link.
     if (options.roster !== undefined) {
       if (invocation.has('backup'))
         throw usageError(
@@ -366,7 +367,8 @@ async function serve(
     await stopPeer()
     throw error
   })
-  // The control socket lies in the data folder, so it is opened again when a lost folder is back.
+  // The control socket lies in the data folder, and is lost with it if the folder is deleted while
+  // the peer runs. So the socket is opened again whenever the peer reopens its storage.
   peer.addEventListener('storage:reopened', () => {
     control = control.then(async before => {
       await before.close(async () => {})
@@ -444,10 +446,9 @@ async function peerOptions(
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['r', 'w', 'weight']),
     keysMax: invocation.number('keys-max'),
-    // `exactMark` is a prefix that says "take this name as it is written", for a name that looks
-    // like a mistake, such as one in quotes. The flag's parser has already stripped one such
-    // prefix, and the peer strips one too. So one is added here, and the peer gets the name exactly
-    // as it was parsed.
+    // The peer must get the zone exactly as it was parsed. But it strips one `exactMark` from the
+    // start of a name, which is the prefix by which a user says "take this name literally". The
+    // flag's parser has already removed the user's mark, so this adds one for the peer to strip.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
 }

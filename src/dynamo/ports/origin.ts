@@ -19,8 +19,9 @@ export type IfHeld = 'wait' | 'steal' | 'give up'
 
 export interface LockRequest {
   /**
-   * Resolves when the lock is released. Rejects if it is stolen, or if the request is withdrawn or
-   * denied.
+   * Resolves when `hold` has finished and the lock is released, and also after a request has given
+   * up. Rejects if the lock is stolen, if the request is withdrawn, or if the browser denies the
+   * use of locks.
    */
   readonly ended: Promise<void>
   /** Ends a request that still waits. */
@@ -30,8 +31,9 @@ export interface LockRequest {
 export interface Origin {
   openChannel<Out, In>(name: string, receive: (message: In) => void): Channel<Out>
   /**
-   * Calls `hold` later, and holds the lock until `hold` has finished or the tab has gone. A request
-   * that gives up calls it with `false`.
+   * Calls `hold(true)` once the lock is granted, and holds the lock until `hold` has finished or
+   * the tab has gone. If somebody else has the lock and `ifHeld` is `'give up'`, it calls
+   * `hold(false)`. Neither call happens before this method has returned.
    */
   requestLock(
     name: string,

@@ -26,7 +26,10 @@ export class SignOuts {
   /** Set by each call of `drain`, so that a drain under way makes one more pass. */
   #mayHaveWork = false
   #isDraining = false
-  /** True once a call has missed a majority. A drain then also reads this machine's own replica. */
+  /**
+   * True once this process has queued a sign-out, or a drain has had to retry. From then on, each
+   * drain also reads this machine's own replica of the queue.
+   */
   #hasMetOutage = false
 
   constructor(

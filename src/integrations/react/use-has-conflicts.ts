@@ -1,7 +1,8 @@
 /**
- * Tells a page's status that there is something to review. A peer does not know the app's types, so
- * it cannot find conflicts by itself. Each hook that reads entries therefore reports them here, and
- * the status needs no list of the app's collections.
+ * Lets a page show, in one place, that some of its entries have conflicts to review. A peer does
+ * not know the app's types, so it cannot find conflicts by itself. Each hook that reads entries
+ * therefore reports here whether it has found any, and `useHasConflicts` needs no list of the app's
+ * collections.
  */
 import { useEffect, useMemo } from 'react'
 import type { Remarks } from '../../store/api/remarks.ts'
@@ -20,7 +21,7 @@ function reportersOf(peer: object): Cell<number> {
 
 /**
  * True while an entry that this page reads from the peer has `conflicts`. That covers `useEntries`,
- * `useEntry` and the hooks of indexes. Say so beside the sync state.
+ * `useEntry` and the hooks of indexes. Use it to show a notice beside the sync state.
  *
  * @example <output>{useSyncState(peer)}{useHasConflicts(peer) && ' · edits to review'}</output>
  */

@@ -1,7 +1,8 @@
 /**
  * Recognises Yjs's automatic clean-ups. After the edits of others, Yjs deletes formats that have
  * become redundant, as when two people have made the same word bold. A `Doc` reports such a
- * *clean-up* like an edit of its user, also if that user may only read.
+ * *clean-up* like an edit of its own user. But that user may have no permission to write, so the
+ * caller holds clean-ups back until she makes a real edit.
  */
 import { ContentFormat, Item, iterateDeletedStructs, type Doc, type Transaction } from 'yjs'
 
@@ -30,6 +31,7 @@ export function cleanUpsOf(doc: Doc, signal: AbortSignal): WeakSet<Transaction> 
 
 function deletesOnlyFormats(transaction: Transaction): boolean {
   const { doc, beforeState, afterState, deleteSet } = transaction
+  // Each insertion advances this client's clock, so an unchanged clock means that there was none.
   let onlyFormats = beforeState.get(doc.clientID) === afterState.get(doc.clientID)
   iterateDeletedStructs(transaction, deleteSet, struct => {
     onlyFormats &&= struct instanceof Item && struct.content instanceof ContentFormat

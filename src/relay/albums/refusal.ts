@@ -17,8 +17,10 @@ export function albumRefusal(reason: keyof typeof messages, cause?: unknown): St
   return new StoreError('ERR_MAILBOX', messages[reason], { cause, details: { reason } })
 }
 
+/** The remaining reasons, which each name a quota. They have no fixed message. */
 type FileQuota = Exclude<AlbumRefusal, keyof typeof messages>
 
+/** The quota that a file would exceed, and the message that tells the user so. */
 export interface Shortage {
   readonly reason: FileQuota
   readonly message: string

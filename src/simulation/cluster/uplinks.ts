@@ -25,8 +25,9 @@ const overloadMs = 30_000
 
 export class Uplinks {
   /**
-   * The latest arrival time of any message that was sent over an overloaded link. The checks do not
-   * demand a timely answer to a call that was made before this time.
+   * The latest arrival time of any message that was sent over an overloaded link. The simulation
+   * checks that calls are answered in time, which no peer can do over such a link. So it exempts
+   * the calls that were made before this time.
    */
   overloadedUntilMs: number = Number.NEGATIVE_INFINITY
   readonly #uplinks = new Map<PeerId, Uplink>()

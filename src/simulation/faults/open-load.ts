@@ -7,6 +7,7 @@ export interface LoadedPut {
   readonly key: string
   readonly atMs: number
   tookMs: number
+  /** It is `'open'` while the put is unanswered, and stays so if its peer stops first. */
   result: 'open' | 'ok' | StoreError
 }
 
@@ -25,7 +26,10 @@ export class OpenLoad {
     this.#value = new Uint8Array(valueBytes)
   }
 
-  /** Schedules puts for the next `forMs`. No put is repeated if it fails. */
+  /**
+   * Schedules puts for the next `forMs`. No put is repeated if it fails. An error that is no
+   * `StoreError` fails the simulation, through `time.watch`.
+   */
   offer(perSecond: number, forMs: number): void {
     const { time } = this.#cluster
     for (let afterMs = 0; afterMs < forMs; afterMs += 1000 / perSecond)
@@ -41,6 +45,7 @@ export class OpenLoad {
     this.puts.push(put)
     try {
       const written = await caller.call(peer => peer.put(key, null, this.#value))
+      // `call` gives `undefined` if the peer is not running, or stops before it answers.
       if (written !== undefined) put.result = 'ok'
     } catch (error) {
       if (!isStoreError(error)) throw error

@@ -1,9 +1,11 @@
 /**
- * Records who has changed an entry last, inside the entry's value. The writer of a sibling would not
- * do, because whoever stores a merge, an upgrade or a moved entry becomes that writer.
+ * Records who has changed an entry last, inside the entry's value. The writer of a sibling would
+ * not do, because whoever stores a merge, an upgrade or a moved entry becomes that writer.
  *
- * A record keeps its fields in child nodes, so its own node is free for a last-write-wins register
- * (`dot-store.ts`). That register holds the text `"TIME PEER"`, and merges like any other.
+ * The state of a data type is a tree of named nodes (`dot-store.ts`). The data type `record`, an
+ * object with fixed fields, has one child node for each field. `authored` adds one more child
+ * beside them, `REGISTER_NODE`, which is a last-write-wins register. It holds the text `"TIME
+ * PEER"`, and merges like any other register.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Authorship, DataType, DotNode } from '../api/data-types.ts'
@@ -32,6 +34,8 @@ export function authored<Value>(type: DataType<Value>): DataType<Value> {
   return {
     ...type,
     lastChange,
+    // The check of a value's types asks this about children that are no fields. The added register
+    // fits if its text is well formed. For any other child, `undefined` says that it is unknown.
     leafFits: (node, name) => (name === REGISTER_NODE ? lastChange(node) !== undefined : undefined),
     write: (node, value, edit) => {
       const written = type.write(node, value, edit)

@@ -41,7 +41,10 @@ export function keyText(key: Uint8Array): string {
   return parts === undefined || parts.includes(undefined) ? `hex:${toHex(key)}` : quoted(parts)
 }
 
-/** U+FFFD is escaped, too: typed as it is, it may stand for invalid UTF-8. */
+/**
+ * Returns JSON that a user can type back as a key. So it also escapes U+FFFD, which the command
+ * line refuses in an argument: Node.js turns invalid UTF-8 there into that same character.
+ */
 function quoted(text: unknown): string {
   return printable(JSON.stringify(text)).replaceAll('\uFFFD', String.raw`\ufffd`)
 }

@@ -4,7 +4,8 @@
  * A group deletes the files that no entry refers to. It learns the references from the app's
  * function `needed`. If that function has not read a list, or could not decrypt an entry, its
  * answer lacks those references, and their files would be deleted wrongly. So the garbage
- * collection logs what the function reads, and knows which lists the answer covers.
+ * collection logs what the function reads. The log tells it which lists the answer covers, and
+ * whether the answer is too incomplete to delete files by.
  */
 
 /** What a peer has read since the log was opened. */

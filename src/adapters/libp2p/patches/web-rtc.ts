@@ -1,5 +1,5 @@
 /**
- * libp2p's WebRTC transport, patched for the diallers of dynamesh 0.10.
+ * libp2p's WebRTC transport, patched so that peers which still run dynamesh 0.10 can dial this one.
  *
  * In libp2p, both ends close the data channel `init`, which only serves the handshake. Say that Ada
  * runs 0.10 and dials Ben. If Ben closes the channel before Ada has seen it open, she waits for it

@@ -34,11 +34,13 @@ export async function largestTeams(
   const range = { from: utf8(prefix), to: utf8('team;'), signal }
   for await (const { items } of access.range(utf8(ledgerListName), range)) {
     const teams = items.map(({ item, siblings }) => {
+      // Several servers write a team's usage, so its concurrent values are merged.
       const row = merged(
         readableValues(valuesOf(siblings)).map(({ value }) => Object(value) as Row)
       )
       const id = textOf(item)?.slice(prefix.length) ?? ''
       const fileBytes = fileBytesOf(row)
+      // The entries' bytes are a sum of signed changes. A sum below 0 counts as 0.
       return { id, bytes: Math.max(entryBytesOf(row), 0) + fileBytes, fileBytes }
     })
     largest = [...largest, ...teams].toSorted((a, b) => b.bytes - a.bytes).slice(0, limit)

@@ -51,6 +51,7 @@ async function createCertificate(hosts: readonly string[]): Promise<string> {
       signingAlgorithm: algorithm,
       keys,
       extensions: [
+        // This is no certificate authority (`false`), and the extension is critical (`true`).
         new x509.BasicConstraintsExtension(false, undefined, true),
         new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
         new x509.SubjectAlternativeNameExtension(

@@ -26,8 +26,9 @@ export function withBareQuotes(
   // that character.
   const space = `(?:[^\\S${separator}]|\\uFFFD)*`
   const padding = options.trim === true ? space : ''
-  // A cell is either quoted as a whole, or does not begin like a quoted one. That refuses ` "a,b"`
-  // and `="007"`, whose quotes are hardly meant as text.
+  // A cell is either quoted as a whole, or is bare text. Bare text must not begin with a quote, not
+  // even after spaces or an `=`. So the cells ` "a,b"` (unless spaces are trimmed) and `="007"` are
+  // refused, because their quotes are hardly meant as text.
   const cell = `(?:${padding}"[^"]*(?:""[^"]*)*"${padding}|(?!${space}=?")[^${separator}\\r\\n]*)`
   const row = new RegExp(`^${cell}(?:${separator}${cell})*[\\r\\n]*$`)
   return {
@@ -39,6 +40,7 @@ export function withBareQuotes(
       if (record.some(text => text.includes('"')) && !row.test(raw))
         throw new CsvError('CSV_INVALID_CLOSING_QUOTE', 'A quote is out of place.')
       take(record)
+      // `take` has the row, so the parser is told to leave it out of its own output.
       return null
     }
   }

@@ -3,8 +3,9 @@
  * list is read with one quorum.
  *
  * Such a key is one byte string like any other: `0xff · length of the list's name (2 bytes,
- * big-endian) · the name · the item`. No text begins with 0xff, and so the items of a list lie side
- * by side, in their own byte order, in every storage.
+ * big-endian) · the name · the item`. UTF-8 never contains 0xff, so no text key looks like it. All
+ * keys of a list share a prefix that no other list has. So in every storage the items of a list lie
+ * side by side, in their own byte order.
  */
 import { concatBytes, partOfBytes } from '../bytes/bytes.ts'
 
@@ -43,8 +44,8 @@ export function partsOf(
 }
 
 /**
- * Returns the list of a composite key. The key and the result are byte strings as text
- * (`toMapKey`).
+ * Like {@link partsOf}, but returns only the list's name. The key, `name`, and the result are
+ * strings with one character for each byte, as `toMapKey` makes them.
  */
 export function listNameOf(name: string): string | undefined {
   if (name.charCodeAt(0) !== MARK || name.length <= headBytes) return undefined
@@ -52,7 +53,7 @@ export function listNameOf(name: string): string | undefined {
   return end === headBytes || end >= name.length ? undefined : name.slice(headBytes, end)
 }
 
-/** {@link listPrefix} for map keys. */
+/** Like {@link listPrefix}, for strings with one character for each byte (`toMapKey`). */
 export function prefixName(list: string): string {
   return String.fromCharCode(MARK, list.length >> 8, list.length & 0xff) + list
 }

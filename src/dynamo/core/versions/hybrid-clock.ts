@@ -7,10 +7,14 @@
  * coordinator holds, whatever the clocks say. No other state is kept, so correcting a clock takes
  * effect at once. (This is the clock of Kulkarni et al. 2014, but for each key, not for each peer.)
  *
- * A wrong clock can still do two things. Of two concurrent writes at different coordinators, the
- * earlier may win. And if Ada's clock is set back between two writes, her second write can get a
- * lower time than the first, which it supersedes. A reader that has both, and does not know yet
- * that one supersedes the other, takes the first for the latest.
+ * A wrong clock can still do two things. First, of two concurrent writes at different coordinators,
+ * the earlier may win.
+ *
+ * Second, a write is not dated after the values that it supersedes. If a coordinator's clock is set
+ * back between two of Ada's writes, her second write can get a lower time than her first. A replica
+ * drops the first write all the same, because the context covers it. But a reader that has both
+ * values, and does not know yet that one supersedes the other, can only compare their times, and
+ * takes the first for the latest.
  *
  * A time is one number: milliseconds since 1970 times 1024, plus a count within the millisecond.
  */

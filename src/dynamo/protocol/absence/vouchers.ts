@@ -1,7 +1,7 @@
 /**
  * Tracks which copies this peer could safely drop and fetch again. A *voucher* for a partition is
- * another owner that holds all of this peer's copies of it: it sent them, or anti-entropy found
- * them there.
+ * another owner that is known to hold every copy which this peer has in that partition. Either the
+ * voucher has sent those copies to this peer, or anti-entropy has found them at the voucher.
  *
  * Say that Ben is a voucher of Ada's, and Ada is then away for so long that tombstones are
  * garbage-collected. If she returns with a value that Ben no longer holds, it must have been

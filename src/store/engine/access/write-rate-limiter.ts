@@ -1,7 +1,7 @@
 /**
- * Client-side rate limiting. It keeps the *outbox*, the queue of a device's unsent writes, below
- * the rates in the device's access token (*ticket*). So the device sends nothing that the servers
- * would only refuse.
+ * Client-side rate limiting. A device's access token (*ticket*) says how many requests and bytes it
+ * may send each second. This slows the sending of the device's queued writes (*outbox*) to less
+ * than those rates. So the device sends nothing that the servers would only refuse.
  */
 import { LeakyBucket } from '../../../dynamo/core/leaky-bucket.ts'
 import { limitsOf, type TicketTerms } from '../../../dynamo/core/members/ticket.ts'
@@ -13,7 +13,7 @@ export class WriteRateLimiter {
   readonly #requests = new LeakyBucket()
   readonly #bytes = new LeakyBucket()
 
-  /** The time until the next write may go; 0 for now. */
+  /** The time until the next write may be sent, or 0 if it may be sent at once. */
   waitMs(terms: TicketTerms | undefined, nowMs: number): number {
     if (terms?.role !== 'client') return 0
     const { requestsPerSecond, writtenBytesPerSecond } = limitsOf(terms)

@@ -24,9 +24,11 @@ export class PausedWrites {
 
   /**
    * Call when a write begins to pause, either because it was refused, or because it waits for an
-   * earlier write. Later writes of the key then wait for this one too, but only if it or another
-   * paused write of the key was really refused. Otherwise, on a busy key, each new write would
-   * queue behind one that is merely waiting, and the queue would last long after the overload.
+   * earlier write. The write is registered, so that later writes of the key wait for it too.
+   *
+   * A write that merely waits is registered only while the key still has a refused write.
+   * Otherwise, on a busy key, each new write would queue behind a waiting one, and the queue would
+   * last long after the overload.
    */
   paused(write: OrderedWrite): void {
     const mapKey = toMapKey(write.key)

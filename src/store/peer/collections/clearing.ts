@@ -61,8 +61,8 @@ export class Clearings {
   /** Begins a write of all these keys: at once, or after their lists are cleared. */
   afterClears<Result>(keys: readonly Uint8Array[], write: () => Promise<Result>): Promise<Result> {
     if (!keys.some(key => this.holdsBack(key))) return write()
-    // The promise is wrapped in an array, so that the next write waits only until this one has
-    // begun.
+    // The next write in the queue must wait only until this write has begun. A step that returned
+    // the write's promise would last until the write has ended, so the step wraps it in an array.
     return this.#enqueue([...new Set(keys.map(listOfKey))], async () => [write()] as const).then(
       ([writing]) => writing
     )
@@ -76,13 +76,17 @@ export class Clearings {
     const lists = given.map(partBytes)
     this.#engineLink.mustRun()
     const request = checkRequestOptions(this.#engineLink.options, 'delete', options)
-    // The engine calls `back` in this tab with each page of items that it deletes. It waits for the
-    // answer only if there is a `before` hook, which must finish before the page is deleted.
+    // The caller may give two hooks, which get each page of items that is about to be deleted.
+    // `before` must finish before the page is deleted, and `onPage` only watches. The engine may
+    // run in another tab, so it reaches both hooks through one callback, `back`. `showsPages` tells
+    // the engine whether to wait for that callback.
     const back: BeforeDeletes = async page => {
       onPage?.(page)
       if (before === undefined) return
       await before(page)
-      // A peer that is stopping finishes this call, but may have refused the writes of `before`.
+      // A peer that is stopping refuses new calls, but finishes a clear that is under way. So it
+      // may have refused the writes that `before` has made. This throws in that case, which ends
+      // the clear before the page is deleted.
       this.#engineLink.mustRun()
     }
     const showsPages = before === undefined ? 'unawaited' : 'awaited'

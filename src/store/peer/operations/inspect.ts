@@ -10,7 +10,7 @@ import { aborted } from '../../engine/driver/calls.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { within } from '../../support/wait.ts'
 
-/** Time for one request, beside the round trip. */
+/** How long the member may work on one request. The RPC's timeout adds the round trip to this. */
 const workMs = 15_000
 const pauseMs = 500
 const attemptsMax = 3
@@ -54,7 +54,8 @@ export async function inspect(
       done => driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
-    // A timeout is final. Any other failure, or a reply whose status is not `'ok'`, is tried again.
+    // After either of the two timeouts, the request is given up. Any other failure, or a reply
+    // whose status is not `'ok'`, is tried again.
     if (reply === undefined || reply === 'silent') break
     await pauseBeforeRetry(dependencies, signal)
   }

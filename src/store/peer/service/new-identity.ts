@@ -1,6 +1,6 @@
 /**
- * What a peer does when another process is proven to run with its key pair, because a folder or a
- * browser profile was copied. Two peers with one id cannot connect to each other, and each
+ * What a peer does when it learns that another process runs with its key pair, because a folder or
+ * a browser profile was copied. Two peers with one id cannot connect to each other, and each
  * displaces the other's connections to the rest of the cluster.
  *
  * An operator can stop one of two servers, but the user of a page has no such remedy. So a device
@@ -40,15 +40,18 @@ export async function resolveDuplicate(peer: DuplicatedPeer): Promise<void> {
   try {
     // A tab that has just lost the lead also looks like a duplicate, of the tab that now runs the
     // peer. It must not change the identity. This write, which records the old id, stops such a
-    // tab: the database refuses the writes of a former leader.
+    // tab: the database refuses the writes of a former leader. `withShare` lets the write use the
+    // space that a full storage keeps in reserve.
     await storage.write(withShare([formerIdsRow([...peer.formerIds, protocol.peerId])]))
   } catch (error) {
+    // The identity stays. `checkGone` tells the peer if the error means that its storage is lost.
     return isStoreError(error) && error.code === 'ERR_QUOTA' ? warn(run) : driver.checkGone(error)
   }
   options.logger.info('a copy of this storage is running, so this peer takes a new identity')
   // The copy also has this storage's replica id. Request ids and the cursors of feeds contain that
   // id, so the peer takes a new one of those too.
   const replica = { type: 'put', key: replicaIdKey, value: utf8(toHex(random.bytes(8))) } as const
+  // The key pair is derived from a stored seed, so a new seed gives the peer its new identity.
   peer.restart(() => storage.write(withShare([...seedRows(random.bytes(32)), replica])))
 }
 

@@ -13,7 +13,8 @@ export function cacheLimit(
   { keptBytesMax, storage }: Pick<CheckedPeerOptions, 'keptBytesMax' | 'storage'>
 ): number | Promise<number> {
   if (keptBytesMax !== undefined) return keptBytesMax
-  // Only a storage that is given by its name has a quota, and only on a platform that reports one.
+  // Only a browser's database, which the option `storage` gives by its name, has a known quota. A
+  // folder under Node.js, the memory and an app's own storage object have none.
   if (offeredBytes === undefined || typeof storage !== 'string' || storage === 'memory')
     return keptBytesMaxDefault
   return offeredBytes().then(bytes =>

@@ -15,9 +15,11 @@ export function isUnsent(entries: Entries, entry: OutboxEntry): boolean {
 
 /**
  * Selects the entries that are unsent now and `isAwaited`, and returns a check to poll. The check
- * is true once each of them is on a server or is refused. It does not wait for an entry for which
- * `isExcused` is true at that moment. If a later write has replaced an entry (`coalescing.ts`),
- * that write counts instead.
+ * is true once each of them is on a server or is refused. If a later write has replaced an entry
+ * (`coalescing.ts`), that write counts instead.
+ *
+ * Each poll skips the entries for which `isExcused` is true at that moment. A caller uses that to
+ * leave out the writes that may in turn be waiting for the caller.
  */
 export function checkOfSent(
   entries: Entries,
@@ -37,7 +39,8 @@ export function checkOfSent(
 function latestOf(entry: OutboxEntry): OutboxEntry {
   let latest = entry
   while (latest.replacement !== undefined) latest = latest.replacement
-  // An entry that waits through a day of typing must not keep each of its versions in memory.
+  // Links the entry straight to its latest replacement. Otherwise an entry that waits through a day
+  // of typing would keep the whole chain of its replacements in memory.
   if (latest !== entry) entry.replacement = latest
   return latest
 }
