@@ -1,6 +1,7 @@
 /**
  * `dynamesh/unsplit`: the browser's entry that loads nothing later, for an app that must be one
- * file. It draws only after libp2p has loaded.
+ * file. That file includes the network code (libp2p), so your page can draw only after all of it
+ * has loaded.
  *
  * @packageDocumentation
  */
@@ -35,6 +36,7 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
     engine: async () => engine,
     member: async () => member,
     mailboxes: async () => mailboxes,
+    // This entry leaves out the code that shows a first visit's data before the peer starts.
     firstVisit: undefined,
     secret: async () => secret,
     outbox: async () => storedOutbox

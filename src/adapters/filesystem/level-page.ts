@@ -49,7 +49,9 @@ export async function readPage(
       rows.push(...answer)
       for (const [key, value] of answer) bytes += key.length + value.length
     }
-    // This brings the iterator to its end, with an empty answer and without reading further.
+    // The page is full, but the range may have more rows. After the abort, one more call of the
+    // native engine makes the iterator end as if the range were over, without reading those rows.
+    // It reports any unreadable file, and an empty answer replaces the last one that it has kept.
     enough.abort('The page is full.')
     await (iterator as unknown as EngineIterator)._nextv(1).catch(unlessAborted)
     return rows

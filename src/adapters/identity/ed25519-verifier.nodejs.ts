@@ -20,7 +20,7 @@ const publicPrefix = Buffer.from('302a300506032b6570032100', 'hex')
 
 interface PreparedKey {
   readonly raw: Uint8Array
-  /** Missing for a key that is left to JavaScript. */
+  /** The key for OpenSSL. It is `undefined` if only the JavaScript verifier may use this key. */
   readonly native: KeyObject | undefined
 }
 
@@ -54,8 +54,9 @@ const yOf = (raw: Uint8Array): bigint => BigInt.asUintN(255, bytesToNumberLE(raw
 const ysOfSmallOrder = ED25519_TORSION_SUBGROUP.map(point => yOf(hexToBytes(point)))
 
 /**
- * True for a canonical key that is not of small order. It looks at y alone, because recovering x
- * would cost more than verifying a signature. If there is no x, OpenSSL rejects the key.
+ * True for a canonical key that is not of small order. A key encodes a point (x, y) of the curve.
+ * This checks y alone, because computing x would cost more than verifying a signature. So a y that
+ * belongs to no point passes here, but OpenSSL rejects such a key.
  */
 function isSound(raw: Uint8Array): boolean {
   const y = yOf(raw)

@@ -1,8 +1,8 @@
 /**
  * Names and deletes the IndexedDB database that has the indexes of a peer's storage
  * (`indexes/README.md`). An index has words from its user's entries, so it must go when she signs
- * out. The page on which she does that may never have loaded the code of indexes, so the deleting
- * is here.
+ * out. She may do that on a page that has never loaded the code in `indexes/`. That is why the
+ * deletion is part of the storage adapter.
  */
 import { resultOf } from './requests.ts'
 
@@ -13,7 +13,11 @@ const deletionMsMax = 2000
 /** `location` is the name of the storage's own database. */
 export const indexDatabaseOf = (location: string): string => prefix + location
 
-/** Deletes the indexes of the chosen storages. Resolves to false if they had none. Never rejects. */
+/**
+ * Deletes the indexes of each storage that `isChosen` picks. `isStorageThere` says whether the
+ * storage's own database still exists. Resolves to false if there were no indexes to delete, or the
+ * deletion has failed. Never rejects.
+ */
 export async function deleteIndexes(
   isChosen: (location: string, isStorageThere: boolean) => boolean
 ): Promise<boolean> {

@@ -10,13 +10,17 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 export class Lifecycle {
   readonly #location: string
   #state: 'closed' | 'opening' | 'open' | 'closing' = 'closed'
+  /** Settles when the latest opening or closing has ended. */
   #settled: Promise<void> = Promise.resolve()
 
   constructor(location: string) {
     this.#location = location
   }
 
-  /** Runs `start` and is open once it succeeded. Rejects with `ERR_STORE_LOCKED` unless closed. */
+  /**
+   * Runs `start`, and counts the storage as open once that has succeeded. Waits for a `close` under
+   * way first. Rejects with `ERR_STORE_LOCKED` if the storage is open or opening already.
+   */
   async open(start: () => Promise<void>): Promise<void> {
     if (this.#state === 'closing') await this.#settled
     if (this.#state !== 'closed')

@@ -26,7 +26,9 @@ export class CachedResult {
   }
 
   /**
-   * True if this is the result behind `record`, and nothing has mutated it since its step returned.
+   * True if a retry may use the cached result. `record` is the step's stored record, as text. It
+   * must be the record that was made from this result, and nothing may have mutated the result
+   * since the step returned.
    */
   isTrueFor(record: string): boolean {
     if (record !== this.#record) return false

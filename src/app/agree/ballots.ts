@@ -1,9 +1,11 @@
 /**
  * Paxos ballots, and the lineage of an agreed value: the proposals that it was made from.
  *
- * Suppose that Ada's proposal "199 seats" reaches one owner, and is outbid. Ben reads it there, and
- * agrees on 198. Ada's next round must not take another seat. She finds her ballot in the lineage
- * of Ben's value, and so knows that her change has taken effect.
+ * Suppose that 200 seats are free, and Ada takes one. Her proposal "199" reaches only one owner
+ * before Ben's higher ballot ends her round. Ben reads 199 at that owner, takes a seat too, and
+ * gets 198 agreed. Ada's round has failed, so she tries again, but she must not take a second seat.
+ * She finds her ballot in the lineage of Ben's value, and so knows that her change has taken
+ * effect.
  */
 import { agreeLineageMax } from '../../dynamo/core/limits.ts'
 
@@ -15,8 +17,9 @@ export type Ballot = readonly [round: number, tieBreaker: string]
 
 /**
  * The ballots of the proposals that have gone into a value, in rising order. The list is bounded,
- * so it says nothing about the proposals before its first ballot. Of the later proposals, it has
- * the last of each author.
+ * so it says nothing about the proposals before its first ballot. From there on, it has only each
+ * author's latest proposal that has gone into the value. An author makes one proposal at a time, so
+ * it is done with its earlier ones.
  */
 export type Lineage = readonly Ballot[]
 

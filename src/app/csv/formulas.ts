@@ -3,9 +3,11 @@
  * apostrophe before it. For example, `=1+1` is exported as `'=1+1`. A text that already has
  * apostrophes before a formula gets one more, so an import can always take one off.
  *
- * The option `escape_formulas` of csv-stringify would not do. It cannot be undone, and looks only
- * at the first character. But a spreadsheet that expects another separator ignores the quotes, and
- * begins a cell in the middle of `a;=1+1`, or after a line break.
+ * The option `escape_formulas` of csv-stringify would not do. An import cannot undo its escaping,
+ * and it looks only at a text's first character. A formula can also begin later in the text. Say
+ * that we export `a;=1+1` with commas as separators, and a spreadsheet expects semicolons. It
+ * ignores the CSV quotes around the text, and begins a new cell at `=1+1`. The same can happen
+ * after a line break.
  */
 /** The characters that begin a formula, also in their full-width forms. */
 const sign = String.raw`[=+\-@＝＋－＠]`

@@ -1,9 +1,10 @@
 /**
  * The key layout of the durable queue for jobs and change events (`README.md`).
  *
- * An *item* is the key of one job or event in one of the queue's eight lists. A *strand* is a FIFO
- * partition, like a message group in SQS: the changes of one entry, or the runs of one schedule.
- * Strands are hashed into 256 *shards*, which the back ends divide among themselves.
+ * The queue consists of eight lists. Each job or event is stored under a key `[list, item]`, so an
+ * *item* is the string that names it. A *strand* is a FIFO partition, like a message group in SQS:
+ * the changes of one entry, or the runs of one schedule. Strands are hashed into 256 *shards*,
+ * which the back ends divide among themselves.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -13,7 +14,7 @@ import { utf8 } from '../../store/support/text.ts'
 /** The 1 is the version of the format. All servers must agree on how many lists there are. */
 export const queuePrefix = `${reservedKeys.jobs}:1:queue-`
 export const queueLists: readonly string[] = Array.from({ length: 8 }, (_, at) => queuePrefix + at)
-/** Stores who runs a job and its attempts, or that the job is done. */
+/** The key that stores who runs a job and how many attempts it has had, or that it is done. */
 export const runKey = (id: string): string => `${reservedKeys.jobs}:1:run:${id}`
 /** Stores the time up to which a schedule's runs have been started. */
 export const scheduleKey = (name: string): string => `${reservedKeys.jobs}:1:schedule:${name}`
@@ -25,7 +26,9 @@ export const revisionKey = `${reservedKeys.jobs}:1:revision`
 export interface StoredJob {
   readonly id: string
   readonly input?: unknown
+  /** The user on whose behalf the job was queued. */
   readonly user?: string | undefined
+  /** How many hooks (triggers after a write) in a row have led to this job, to detect a loop. */
   readonly depth?: number | undefined
   /** True for a job that is due at once, whatever the clock of the back end that finds it says. */
   readonly isDue?: boolean

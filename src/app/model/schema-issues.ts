@@ -24,8 +24,9 @@ export function issueAddedBy(
   if (schema === undefined) return undefined
   const issuesOf = (value: unknown): readonly Issue[] => issuesIn(schema, value)
   const rules = { issuesOf, type: options?.of as DataType<unknown> | undefined }
-  // Besides the resulting entry, this checks the entry as it would be if the write had won the
-  // conflicts that it loses.
+  // A value that the write sets may lose against a concurrent one. It is then kept as a conflict,
+  // and somebody may yet choose it. So `valuesToFit` has the resulting entry, and also the entry as
+  // it would be if those values had won.
   for (const value of effect.valuesToFit()) {
     const issues = issuesOf(value)
     if (issues.length === 0) continue

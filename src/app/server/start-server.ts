@@ -1,8 +1,9 @@
 /**
- * `startServer`, which keeps one server for each data folder in a process. Next.js loads a module
- * once for each route, and again after each edit, and each copy calls `startServer`. A later call
- * starts no second server. It only replaces the app's code in the running one (its *rules*, such as
- * the login, the model, the actions and the jobs), because the newest copy has the newest code.
+ * Implements `startServer`, which keeps one server for each data folder in a process. Next.js loads
+ * a module once for each route, and again after each edit, and each copy calls `startServer`. A
+ * later call starts no second server. It only replaces the app's code in the running one (its
+ * *rules*, such as the login, the model, the actions and the jobs), because the newest copy has the
+ * newest code.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { abortOnStop } from '../runtime/stopping.ts'
@@ -24,6 +25,7 @@ export interface Host extends ServicesHost {
 type Servers = Map<string, Promise<RunningServer | undefined>>
 const serversKey = Symbol.for('dynamesh.servers')
 
+/** The public `startServer` calls this with its platform as `host`. */
 export async function startServerOn(
   host: Host,
   given: AnyServerOptions
@@ -63,6 +65,9 @@ async function startOrUpdate(
   const store = await host.openStore(settings)
   try {
     const { filesBucket, backup, logger } = settings
+    // If the app stores its files in a bucket, the uploads that are still in the data folder move
+    // there. With a backup, the bucket keeps deleted files for the backup's retention time, and
+    // `keepPruning` removes the older ones in the background.
     if (filesBucket)
       await moveUploads(store.uploads, filesBucket, store.backup?.uploads, text =>
         logger.warn(text)

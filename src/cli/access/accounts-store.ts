@@ -24,6 +24,7 @@ export interface Account {
   readonly email: string
 }
 
+/** `name` is the name of the set of accounts to open. */
 export async function accountsStore(access: Access, name: string): Promise<Store> {
   const ring = await access.ring()
   const peer: AccountsPeer = {
@@ -48,7 +49,7 @@ export async function accountsStore(access: Access, name: string): Promise<Store
   return { peer, environment: realEnvironment, name: checkedName(name) }
 }
 
-/** The user who has this address, in any letter case, or this id. */
+/** Finds the user whose email address, in any letter case, or whose id is `typed`. */
 export async function findAccount(store: Store, typed: string): Promise<Account | undefined> {
   const user = await new Tables(store, basicSchema).first(userTable, [
     { field: 'email', value: typed.trim(), mode: 'insensitive', connector: 'OR' },

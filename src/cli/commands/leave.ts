@@ -69,6 +69,8 @@ async function announce(
     )
   for (const warning of plan.warnings) terminal.note(`warning: ${warning}`)
   if (plan.after.members > 0) terminal.note(`leaving; ${movedText(plan)} to give`)
+  // These are the servers that may have to take over this peer's copies, and that do not answer. A
+  // member with weight 0, or one that is leaving itself, takes none.
   const unreachable = (await access.members()).filter(
     ({ durable, reachability, status, weight }) =>
       durable &&
@@ -79,6 +81,7 @@ async function announce(
   const data = invocation.text('data')
   const where = data === undefined ? '' : ` --data ${shellQuoted(data)}`
   const evict = (other: string): string => `"dynamesh evict ${other}${where}"`
+  // The advice depends on whether any other member that stays could take the copies instead.
   for (const { peerId: other } of unreachable)
     terminal.note(
       unreachable.length < plan.after.members

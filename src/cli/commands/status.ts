@@ -124,10 +124,10 @@ async function withDiskWarning(
   const { persistent, location, isDiskLow = false } = status.storage
   if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
-  // The *reserve* is the free space below which a storage refuses ordinary writes. A large storage
-  // also leaves space for a compaction, so it may refuse writes while more than the reserve is
-  // free. A storage reports `isDiskLow` when it is close to refusing writes, or does so. With that
-  // flag, the disk counts as full below three times the reserve.
+  // The *reserve* is the free space below which a storage refuses ordinary writes. So the disk
+  // always counts as full below the reserve. A large storage refuses writes even earlier, because
+  // it also keeps space free for a compaction. It sets `isDiskLow` when it refuses writes or soon
+  // will. If that flag is set, the warning comes earlier too, below three times the reserve.
   const fullBelowBytes = diskReserveBytesDefault * (isDiskLow ? 3 : 1)
   if (freeBytes >= fullBelowBytes) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`

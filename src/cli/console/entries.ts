@@ -70,9 +70,10 @@ export async function editEntry(
   if (!isTyped) throw new StoreError('ERR_CONFLICT', `${remark ?? ''} Nothing was written.`)
   const after = format.completed(submitted, before)
   // `rebased` applies the operator's change, from `before` to `after`, to the entry as it is now,
-  // which a user may have edited meanwhile. It can merge only values that fit the data type, so
-  // both are checked against that. The app's schema is applied only to the result, in `edit`,
-  // because the operator may be mending an entry that breaks the schema.
+  // which a user may have edited meanwhile. It can merge only values that fit the collection's data
+  // type, so `before` and `after` are checked against that type. They need not pass the app's
+  // schema, because the operator may be mending an entry that breaks it. `format.edit` checks only
+  // the merged value against the schema.
   for (const value of [before, after]) format.mustFitType(value)
   const value = rebased(shapeOf(format.type), { before, after, current: values[0] })
   return write(store, key, read, format.edit(read.siblings, value))

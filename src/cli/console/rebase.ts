@@ -13,12 +13,14 @@ interface Versions {
   readonly before: unknown
   /** What the form has now. */
   readonly after: unknown
+  /** What the store has now. */
   readonly current: unknown
 }
 
 /**
- * Merges three versions, all of which must fit the shape. Throws `ERR_CONFLICT` if the result would
- * hide a user's change.
+ * Merges three versions, all of which must fit the shape. Throws `ERR_CONFLICT` if the operator and
+ * a user have changed the same value in different ways, and it is no counter or set, whose changes
+ * can be combined. Removing a value that the other has changed is a conflict too.
  */
 export function rebased(shape: Shape, versions: Versions, path: readonly string[] = []): unknown {
   const { before, after, current } = versions

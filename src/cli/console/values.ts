@@ -1,6 +1,7 @@
 /**
- * Decodes a key's concurrent values (*siblings*) for the *console*, the web page of
- * `dynamesh browse`: by the model where possible, and otherwise untyped.
+ * Decodes a key's concurrent values (*siblings*) for the *console*, the web page of `dynamesh
+ * browse`: by the app's model, which declares the types of its collections, where possible, and
+ * otherwise untyped.
  */
 import { counted } from '../../dynamo/core/text/counted.ts'
 import type { Conflict } from '../../store/api/conflicts.ts'
@@ -55,8 +56,9 @@ function plainOf({ kind, value }: ReadableValue): unknown {
 }
 
 /**
- * True if editing the value as JSON loses nothing. A codec may give a `Date`, or round the long id
- * that another language has written.
+ * True if editing the value as JSON loses nothing. There are two ways to lose something. A
+ * collection's codec may decode to a value that JSON lacks, such as a `Date`. Or the stored text
+ * may have a number that JavaScript rounds, such as a 64-bit id from a program in another language.
  */
 function survivesJson(value: unknown, siblings: Siblings): boolean {
   // `faultsIn` finds the numbers in a JSON text that parsing would change.

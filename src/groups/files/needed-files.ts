@@ -53,10 +53,12 @@ export async function neededFiles(
 const readMutexes = new WeakMap<Peer, Mutex>()
 
 /**
- * Runs `read` under the peer's mutex. The garbage collection of files runs for all the group's
- * relays at once, each of which has an *album* of files. The search for references for one album
- * also reads entries. Those reads must not get into the log of what `needed` reads for the other
- * album.
+ * Runs `read` under the peer's mutex. The log of what `needed` reads records every read of the peer
+ * during that call, whoever makes it, so no other search may overlap with the call.
+ *
+ * Without the mutex one could, because unused files are garbage-collected at all the group's relays
+ * at once. Each collection calls `needed`, and later searches the stored entries for references
+ * (`storedReferences`). The search for one relay would get into the log for another.
  */
 export function readAlone<Result>(peer: Peer, read: () => Promise<Result>): Promise<Result> {
   const mutex = readMutexes.get(peer) ?? new Mutex()

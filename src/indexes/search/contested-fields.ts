@@ -14,10 +14,14 @@ export interface ContestedField {
   readonly path: readonly string[]
   /** The one that the field shows comes first. */
   readonly values: readonly ConcurrentValue<unknown>[]
-  /** What `resolveConflicts` takes. A `multiValue` has none. */
+  /**
+   * The losing values of a plain field, in the form that `resolveConflicts` takes. It is absent for
+   * a `multiValue` field.
+   */
   readonly conflicts?: readonly Conflict[]
 }
 
+/** `value` is the entry's value, and `byField` is the entry's `conflicts`. */
 export function contestedFields(
   type: DataType<unknown> | undefined,
   value: unknown,
@@ -43,8 +47,8 @@ function multiValuesIn(
       multiValuesIn(type.typeOf?.(name), field, [...path, name])
     )
   // A data type without `typeOf` has no fields. Of those, only a `multiValue` is of interest, and
-  // it is recognised by its method `leafFits`. A plain register lacks that method. Its value is the
-  // app's own, and any `conflicts` in it mean something else.
+  // it is recognised by its method `leafFits`. A plain field lacks that method. Its value is the
+  // app's own, so a property `conflicts` in it is just the app's data.
   const values = type.leafFits && (value as MultiValue<unknown>).conflicts
   return values === undefined ? [] : [{ path, values }]
 }

@@ -1,6 +1,7 @@
 /**
- * An undo log, which rolls a failed transaction back by compensating writes. The log is in memory,
- * so the steps of a transaction stay if a crash or an outage cuts it off.
+ * An undo log, which rolls a failed transaction back by compensating writes. The log is only in
+ * memory. If a crash or an outage interrupts a transaction, the writes that it has made so far are
+ * not undone.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { isSameData } from '../../store/support/same-data.ts'
@@ -27,6 +28,7 @@ export class UndoLog {
   }
 
   add(step: Step): void {
+    // The log takes one step more than the limit, by which `rollBack` sees that it has overflowed.
     if (this.#steps.length <= stepsMax) this.#steps.push(step)
   }
 
@@ -69,7 +71,9 @@ export class UndoLog {
 
 /**
  * Takes one update back, field by field. A field that is as the update left it gets its old value.
- * A field that another request has changed since keeps that change, less this update's increment.
+ * A field that another request has changed since keeps its present value, unless this update
+ * incremented it. Then the increment is subtracted: if Ada's update raised 5 to 6, and Ben's raised
+ * that to 8, undoing Ada's leaves 7.
  */
 function reverted(row: Row, before: Row, after: Row, increments: Increments): Row {
   const fields = Object.keys(after).map(field => {

@@ -49,7 +49,7 @@ export class Failures {
 
   /**
    * Sets the active error of a source. One cause, such as a lost permission, makes several sources
-   * fail again and again, so it is reported only the first time.
+   * fail again and again, so `onError` is called only if no active error has the same code.
    */
   raise(source: Source, cause: unknown): StoreError {
     const error = typed(cause)
@@ -66,8 +66,9 @@ export class Failures {
   }
 
   /**
-   * Reports a failure that does not affect what is stored. An exception in `onError` goes to the
-   * platform, and stops nothing here.
+   * Passes an error to the app's `onError`, without making it active. Call it directly for a
+   * failure that does not affect what is stored, and use `raise` for the others. An exception in
+   * `onError` goes to the platform, and stops nothing here.
    */
   report(cause: unknown): void {
     queueMicrotask(() => this.#onError?.(typed(cause)))

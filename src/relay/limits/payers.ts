@@ -9,8 +9,9 @@ import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 
 /**
  * The length of a payer, in hexadecimal digits. A payer is part of a stored object's name. The file
- * system eCryptfs takes names of up to 143 characters, and the other parts leave six. Objects in an
- * earlier layout of the bucket (layout 1) have twelve digits, of which the first six count.
+ * system eCryptfs takes names of up to 143 characters, and the rest of the name leaves room for
+ * only six digits. Objects in an earlier layout of the bucket (layout 1) have twelve digits, of
+ * which the first six count.
  */
 export const payerDigits = 6
 
@@ -33,8 +34,10 @@ export function countsToward(totalKey: string, payer: string): boolean {
 }
 
 /**
- * The limit that applies to one write. A write that frees space must first store something, so it
- * may exceed a quota by a *reserve*. Otherwise a group at its quota could never delete anything.
+ * The limit that applies to one write. A member frees space by a write too: to erase a mailbox, for
+ * example, she must first append a segment to it. Such a write has `usesReserve`, and may exceed
+ * the quota by an eighth, the *reserve*. Otherwise a group at its quota could never delete
+ * anything.
  */
 export function effectiveLimit(quota: number, usesReserve: boolean): number {
   return usesReserve ? quota * (1 + reserveShare) : quota

@@ -29,8 +29,9 @@ export type ContextInput =
   | null
 
 /**
- * Returns `token`. It can show a reader that stored bytes, or their base64url text, are a context.
- * The call that takes it checks it.
+ * Returns `token` unchanged. Use this function to make plain in your code that stored bytes, or
+ * their base64url text, are a context. Nothing is checked until you pass the token to a call such
+ * as `put`.
  *
  * @example await peer.put('cart:42', asContext(form.context), form.value)
  */

@@ -1,14 +1,17 @@
 /**
  * Transfers counts from an earlier CRDT counter to a new one, after a move or an undo
  * (`known-counts.ts`). A counter stores one *count* for each actor that has edited it
- * (`actors.ts`), and its value is their total.
+ * (`actors.ts`), and its value is their total. A count is the tuple `[actor, counter, time,
+ * amount]`. In that tuple, `counter` is the sequence number of the actor's edit, and `amount` is
+ * the actor's share of the total, as JSON.
  *
- * Transferred counts are stored under actor ids that are derived from the original ids. Every
- * device derives the same ids. So if two devices move the same counter, the merge has each count
- * once.
+ * Transferred counts are stored under actor names that are derived from the original names. Every
+ * device derives the same names. So if Ada and Ben both move the same counter, the merge has each
+ * count once.
  *
- * An actor's id has its device and its start time, by which old actors are garbage-collected
- * (`retirement.ts`). A derived id keeps both, so it is collected together with the original id.
+ * An actor's name consists of its device, its start time and three random bytes. Old actors are
+ * garbage-collected by device and start time (`retirement.ts`). A derived name differs only in the
+ * random bytes, so it is collected together with the original name.
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -17,8 +20,9 @@ import type { Dotted } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
 
 /**
- * Returns the inverse of a count: the negated amount under a derived actor. The inverse of that is
- * the count again.
+ * Returns the inverse of a count: the negated amount under a derived actor. The two add up to zero,
+ * so storing the inverse takes the count out of the total, even if a merge brings the count itself
+ * back. The inverse of the inverse is the original count.
  */
 export function cancelling([actor, counter, time, amount]: Dotted): Dotted {
   return [derived(actor, 0xffffff), counter, time, JSON.stringify(-Number(amount) || 0)]
@@ -35,10 +39,13 @@ export function moved(counts: readonly Dotted[], from: string, to: string): read
 }
 
 /**
- * Adds the actors of `counts` to the version vector `seen`. A device finds the actors that it can
- * garbage-collect by the start times in the names in `seen`, so one name for each start time is
- * enough. An added actor gets the counter 0. A higher one would claim that this value has seen the
- * actor's edits, and a merge would take the set elements that it has added for removed.
+ * Adds the actors of `counts` to the version vector `seen`. A device looks in `seen` for the actors
+ * that it can garbage-collect. It goes by their start times, so one name for each start time is
+ * enough.
+ *
+ * An added actor gets the sequence number 0. A higher one would claim that this value has seen the
+ * actor's edits. If the actor had added an element to a set, a merge would find that edit seen and
+ * the element missing, and would conclude that the element was removed.
  */
 export function withActorsListed(
   seen: ReadonlyMap<string, number>,
@@ -58,8 +65,9 @@ export function withActorsListed(
  * Derives an actor's name from another, by XOR of `mask` with the three random bytes that end the
  * name (four characters of base64). Applying the same mask again gives the first name back.
  *
- * Some names have neither a start time nor those bytes, such as an upgrade's. They get the suffix
- * `~AAAA`, which is three zero bytes. The suffix is dropped whenever its bytes are zero again.
+ * Some names have neither a start time nor those bytes, such as that of the actor which upgrades a
+ * value to a new schema version. Such names first get the suffix `~AAAA`, which is three zero
+ * bytes. The suffix is dropped whenever its bytes are zero again.
  */
 function derived(actor: string, mask: number): string {
   const zeros = '~AAAA'

@@ -1,13 +1,22 @@
 /**
- * A bounded cache of the *parts*, which are records and maps, that a page has created recently. An
- * app may move a value by putting it in its new place, and then deleting it from the old one. Only
- * the delete shows that the put was half of a move, so the page must still know what it has
- * created, in order to add the deleted value's hidden CRDT state there (`moves.ts`).
+ * A bounded cache of the *parts* that a page has created recently. A part is an object inside an
+ * entry's CRDT value: a map, or a record, which here means an object with fixed fields.
+ * `unknown-fields.ts` uses the cache to recognise moves (`moves.ts`).
+ *
+ * Say that Ada's app moves the entry `milk` by putting it into the list "bought", and then deleting
+ * it from "open". The old entry has a field that a newer version of the app wrote. Her app does not
+ * see that field, so her put lacks it. Only the delete shows that the put was half of a move. The
+ * page then looks up the parts that it has just created under `milk`, and copies the hidden field
+ * into the new entry.
+ *
+ * A part's `place.key` is the name under which it is looked up: the innermost map key above the
+ * part, or else its entry's id. `place.path` is its full address. A part *expires* when it is too
+ * old to count as half of a move (`isRecent`).
  */
 import { createdKeysMax, createdPartsMax } from '../../dynamo/core/limits.ts'
 import { isRecent, type NodeAddress } from './moves.ts'
 
-/** How many records or maps are remembered under one id, each at another path. */
+/** How many parts are remembered under one key. Each of them has another path. */
 export const pathsPerIdMax = 16
 
 export class CreatedParts<Part extends { readonly place: NodeAddress; readonly atMs: number }> {
@@ -41,6 +50,7 @@ export class CreatedParts<Part extends { readonly place: NodeAddress; readonly a
     }
   }
 
+  /** True if the keys or the parts fill this share of their limit. A share of 1 means full. */
   #exceeds(share: number): boolean {
     return this.#byKey.size >= share * createdKeysMax || this.#count >= share * createdPartsMax
   }

@@ -28,7 +28,10 @@ export function within<Value = void>(
   })
 }
 
-/** The result of `work`, or `undefined` if it has none after `timeoutMs`. The work goes on then. */
+/**
+ * The result of `work`, or `undefined` if it has none after `timeoutMs`. A timeout does not cancel
+ * the work.
+ */
 export function atMost<Value>(
   clock: Timers,
   timeoutMs: number,
@@ -38,8 +41,8 @@ export function atMost<Value>(
 }
 
 /**
- * The result of `begin`, or `undefined` as soon as one of the signals has aborted. Work that has
- * begun goes on then.
+ * The result of `begin`, or `undefined` as soon as one of the signals has aborted. An abort does
+ * not cancel work that has begun.
  */
 export async function untilAborted<Value>(
   signals: readonly (AbortSignal | undefined)[],

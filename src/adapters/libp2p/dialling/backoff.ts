@@ -21,8 +21,9 @@ export const upgradeBackoff: Backoff = { firstMs: 2_000, longestMs: 60_000 }
  *
  * Say that Ada has opened the relayed connection to Ben. She is the `leader`, and he is the
  * `follower`, which has nothing to do with tabs. Each number is the wait before one try of that
- * end. She tries at once, then he tries, and then she tries again. If Ada cannot be dialled by
- * WebRTC, Ben cannot take his turn, so she is `alone` and makes all three tries.
+ * end. Its first wait counts from when the connection opened, and each later one from its own
+ * previous try. She tries at once, then he tries, and then she tries again. If Ada cannot be
+ * dialled by WebRTC, Ben cannot take his turn, so she is `alone` and makes all three tries.
  */
 export const earlyWebRtcWaitsMs = {
   leader: [0, 15_000],

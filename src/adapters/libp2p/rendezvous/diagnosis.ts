@@ -15,7 +15,8 @@ const upgradeAdvice =
 /**
  * Resolves to an *obstacle*, which is a reason code with a message for the user, and never rejects.
  * `relay` is the relay's URL, and ends with a slash. `diagnoseDial` asks the platform whether it
- * knows why the dial has failed. Its message is preferred to the general ones here.
+ * knows why the dial has failed. If the platform knows, its message is used instead of this file's
+ * general ones.
  */
 export async function diagnose(
   relay: string,
@@ -31,7 +32,9 @@ export async function diagnose(
     const response = await fetch(url, { cache: 'no-store', redirect: 'manual', signal })
     const obstacle = obstacleOf(relay, response.status, await boundedText(response))
     if (obstacle.reason !== 'no-upgrade') return obstacle
-    // A browser may let a request through, and still block the WebSocket.
+    // The health request has worked, but a browser may allow HTTP requests and still block the
+    // WebSocket. So the platform is asked here too, with `undefined` because there is no error to
+    // show it.
     return { ...obstacle, message: (await diagnoseDial(undefined))?.message ?? obstacle.message }
   } catch (error) {
     return (await diagnoseDial(error)) ?? unreadList(unanswered(new URL(relay), error))

@@ -43,9 +43,9 @@ export function listedIn(exports: object): readonly Declaration[] {
 }
 
 /**
- * Finds the result of `defineTeams` among the exports, whatever its name. Nothing marks that plain
- * object, so each export that has one of its sections is tried as rules. An export with `roles` is
- * preferred.
+ * Finds the result of `defineTeams` among the exports, whatever its name. That result is a plain
+ * object without a mark. So this looks for an export with a field `roles`, then `private`, then
+ * `public`, and returns the first one that `checkedRules` accepts.
  */
 export function rulesIn(exports: object): CheckedRules | undefined {
   for (const section of ['roles', 'private', 'public'])

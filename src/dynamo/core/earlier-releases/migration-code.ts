@@ -1,7 +1,8 @@
 /**
- * Lazy loading of a migration's code, which few peers need. The entry of the package says how to
- * get it: most load it by `import()`. `dynamesh/unsplit` imports it statically, and must not reach
- * any `import()`, because bundlers then split an app into several files.
+ * Lazy loading of a migration's code, which few peers need. The package's entry points call
+ * `provide` with a function that gets the code. Most of them use `import()`. `dynamesh/unsplit`
+ * imports the code statically, and must not reach any `import()`, because bundlers then split an
+ * app into several files.
  */
 import { StoreError } from '../errors.ts'
 
@@ -13,7 +14,7 @@ export class MigrationCode<Module> {
     this.#load = load
   }
 
-  /** `location` names the storage that needs it. */
+  /** Loads the code. `location` names the storage that is to be migrated, for the error message. */
   load(location: string): Promise<Module> {
     return this.#load().catch((cause: unknown) =>
       Promise.reject(scriptNotLoadedError(location, cause))

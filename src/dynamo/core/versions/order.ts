@@ -22,9 +22,10 @@ import {
 export function descends(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
   // A context has a `vector`, whose counter covers all of an actor's writes up to that number, and
-  // `loose` dots, which are single writes after a gap. If `a` has the counter 3, it lacks write 4,
-  // since its loose dots begin at 5. Any higher counter in `b` covers write 4, so the loose dots of
-  // `a` cannot make up for a lower counter.
+  // `loose` dots, which are single writes after a gap. A loose dot is always at least two past its
+  // actor's counter. So if `a` has the counter 3, its loose dots begin at 5 or later, and it lacks
+  // write 4. Any higher counter in `b` covers write 4. That is why the counters can be compared
+  // without looking at the loose dots of `a`.
   for (const [actor, { counter }] of b.vector) if (counterOf(a, actor) < counter) return false
   return b.loose.every(dot => covers(a, dot))
 }
@@ -46,7 +47,10 @@ export function compareRecords(
 /** What a request has written. */
 export interface EarlierWrite<Value extends ValueSize = ValueSize> {
   readonly dot: Dot
-  /** The write itself, or one that superseded it; `undefined` where it is not known which. */
+  /**
+   * The sibling that holds the write, or that has superseded it. `writeOf` always sets it. Code
+   * that finds an earlier write in another way may know only the dot, and leaves this `undefined`.
+   */
   readonly current: Sibling<Value> | undefined
 }
 

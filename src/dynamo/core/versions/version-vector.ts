@@ -11,7 +11,10 @@ import type { Actor } from '../identifiers.ts'
 
 /** What is known of one actor. */
 export interface VectorEntry {
-  /** Its writes from 1 up to this one are known; 0 where only later ones are. */
+  /**
+   * The actor's writes from 1 up to this number are known. It is 0 if write 1 is unknown, and the
+   * context has only later writes of this actor, as single events.
+   */
   readonly counter: number
   /**
    * When the actor was last active: it wrote, or one of its values was superseded. This is a

@@ -7,7 +7,8 @@
  * have refused, he is the *culprit* (`accuse`). If he may only have passed on what Ada made up, the
  * report says that it came *via* Ben, and names no culprit (`notice`).
  *
- * Repeats of one kind from one peer share a report, which keeps the first evidence and a count.
+ * Repeats of one kind from one peer share a report, which keeps a count, and the first case's
+ * `evidence` (a text for the operator) and `key` (the key of the data concerned, if any).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { misconductReportsMax } from '../../core/limits.ts'
@@ -42,7 +43,8 @@ export class Witness extends Machine {
     const report = { ...first, count: first.count + 1 }
     this.#reports.set(name, report)
     if (this.#reports.size > misconductReportsMax) {
-      // The oldest report without a culprit is evicted, or else the oldest of all.
+      // The log is full. Reports that name a culprit are kept longest: the oldest report without
+      // one is evicted, or else the oldest of all.
       const all = [...this.#reports]
       const [oldest = name] = all.find(([, { culprit }]) => culprit === undefined) ?? all[0] ?? []
       this.#reports.delete(oldest)

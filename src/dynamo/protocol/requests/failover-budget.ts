@@ -1,7 +1,7 @@
 /**
  * A retry budget for *failovers*. A failover sends work to a second peer when the first does not
  * answer in time: a caller sends its put to another coordinator (`put-request.ts`), or a
- * coordinator sends the write to a stand-in for an owner (`put-coordinator.ts`).
+ * coordinator sends the write to a fallback in place of an owner (`put-coordinator.ts`).
  *
  * Say that Ada and Ben are both slow because the ring is overloaded. If every put that waits for
  * Ada were sent to Ben too, and the other way round, the failovers alone would keep the ring
@@ -11,9 +11,12 @@
 import { Machine, type Io } from '../machine/io.ts'
 
 /**
- * The sizes of the two budgets. A caller may need many failovers when one coordinator hangs, and
- * the next owner usually has the write already. A coordinator's failover always costs another disk
- * a whole write.
+ * A peer has one budget for its failovers as a caller, and one for those as a coordinator. These
+ * are their sizes in tokens.
+ *
+ * The caller's budget is large. One coordinator that hangs may hold up many puts, and sending them
+ * again is cheap, because the next owner usually has the write already. The coordinator's budget is
+ * small, because each of its failovers costs a fallback's disk a whole write.
  */
 export const failoversAtOnceMax = { ofCaller: 256, ofCoordinator: 8 } as const
 const earned = { perPut: 0.05, perMs: 1 / 10_000 } as const

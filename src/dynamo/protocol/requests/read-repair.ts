@@ -58,8 +58,9 @@ function readRepairs(
   return stale.map(target => {
     const known = replies.get(target) ?? emptyRecord
     const parts = missingParts(merged, known, partBytesMax, repairBytesMax)
-    // The coordinator may know only the sizes of some values of a large record. It leaves out the
-    // parts that need those values, and anti-entropy delivers them later.
+    // Large values are sent between peers a few at a time, so the coordinator may have only the
+    // size of a value, and not its bytes. It leaves out the parts that need such a value, and
+    // anti-entropy delivers them later.
     const ready = parts.filter(({ record, hasValues }) => !hasValues || isWhole(record))
     return { target, records: ready.map(({ record }) => record) }
   })

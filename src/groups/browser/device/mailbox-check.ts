@@ -21,6 +21,10 @@ import type { StoredRows } from '../../../store/sync/local/stored-view.ts'
 
 const answerMsMax = 15_000
 
+/**
+ * `'different'` means that the peer must run, and `'same'` that it need not. `'erased'` means that
+ * the mailbox was emptied on purpose, and that members must upload nothing to it.
+ */
 export type MailboxCheck = 'same' | 'different' | 'erased'
 
 /**
@@ -39,10 +43,12 @@ export async function checkMailboxes(
     const { names, summary } = checkpointRow.decode(row) ?? noCheckpoint
     const mailbox = httpMailbox(relay, id, systemClock())
     const listing = await mailbox.list(listingDigest(names), AbortSignal.timeout(answerMsMax))
-    // A relay sends no listing if its listing still has the checkpoint's digest.
+    // The request had the digest of the checkpoint's segments. The relay answers with its listing
+    // only if it has other segments than those.
     if (listing !== undefined) return 'different'
     if (summary?.isErased === true) return 'erased'
     // An empty mailbox that this device has never visited is at a new relay, and needs filling.
+    // Only a device that has data and may write can fill it. A viewer has no `signingKey`.
     const needsFilling = row === undefined && signingKey !== undefined && (await hasData(rows))
     return syncedRelays.includes(relay) && !needsFilling ? 'same' : 'different'
   }

@@ -3,9 +3,9 @@
  * into a browser's groups: each peer that starts gets a recorder, which signs with the key of this
  * device's person.
  *
- * A recorder stores a signed *record* of each change. While the user types, it holds that record
- * back until she pauses. To *flush* it is to store that record now. `../device/features.ts` says
- * when each hook is called.
+ * A recorder stores a signed *record* of each change. While the user types, the recorder holds the
+ * record back until she pauses. A *flush* makes it store the record at once.
+ * `../device/features.ts` says when each hook is called.
  */
 import { assert } from '../../../dynamo/core/errors.ts'
 import type { GroupHistoryCalls } from '../../api/history.ts'
@@ -45,7 +45,10 @@ export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
   }
 }
 
-/** A hidden page may be closed without a further event, so its typing is signed then. */
+/**
+ * A browser may close a hidden page without a further event. So the record that is being held back
+ * is flushed as soon as the page's visibility changes.
+ */
 function flushWhenHidden(peer: Peer, flush: (peer: Peer) => Promise<unknown>): void {
   // A worker has no document.
   if (typeof document === 'undefined') return

@@ -23,7 +23,11 @@ export interface Windows {
 }
 
 const question = 'dynamesh:address'
-/** A frozen page does not answer, and Firefox lets a tap open a window for only one second. */
+/**
+ * How long the service worker waits for a page to tell its address. A frozen page never answers.
+ * The wait must be short, because Firefox lets the worker open a new window only within one second
+ * of the tap.
+ */
 const answerMsMax = 400
 
 /** Runs in a page, and answers the service worker's question for the page's address. */

@@ -1,7 +1,8 @@
 /**
  * Writes and reads the link of an *invitation*, which admits one person to a group. Its form is
- * `#invitation=SECRET&relay=URL&check=SUM`. It does not contain the group's own link: the secret
- * opens a document at the relay, which hands that link out once (`invitation-register.ts`).
+ * `#invitation=SECRET&relay=URL&check=SUM`. The invitation does not contain the group's own invite
+ * link. That link is stored in a document at the relay, and the invitation's secret lets one person
+ * fetch it from there (`invitation-register.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

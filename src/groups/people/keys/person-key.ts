@@ -7,8 +7,10 @@
  * stays. The encryption key is the X25519 form of the id itself. So Cy cannot get Ben's copy by
  * publishing an encryption key of her own in his name.
  *
- * The pair is random for each group. If it were derived from a name in the link, Eve could invite
- * Ada to a second group of that name, and have Ada sign a removal that counts in the first group.
+ * The pair is random for each group. Suppose that it were derived from a secret of Ada's and the
+ * group's name in the link. Eve could then invite Ada to a second group of the same name, where Ada
+ * would have the same key. A removal that Eve got her to sign there would also count in the first
+ * group.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromBase64Url, fromHex, toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
@@ -47,8 +49,11 @@ export function keyBytesOf(key: string): Uint8Array {
 }
 
 /**
- * Encrypts `text` for the person with this id. Returns `undefined` if the id is no valid public
- * key, because a member who lists an invalid key must not be able to block a removal.
+ * Encrypts `text` for the person with this id. `linkId` ties the result to one invite link:
+ * `unseal` must be given the same string. Some callers put the text's purpose before the link's id.
+ *
+ * Returns `undefined` if `id` is no valid public key. It does not throw, because a member who lists
+ * an invalid key must not be able to block a removal.
  */
 export function sealFor(
   id: string,

@@ -14,10 +14,11 @@ export interface ChangeContext {
   readonly host: PeopleHost
   readonly group: KnownGroup
   /**
-   * The entries of the group's list of people under the current link, from which `directory`
-   * derives.
+   * The stored entries of the group's list of people under the current link. They hold the *cards*,
+   * in which each device names its person.
    */
   readonly entries: readonly RangeEntry[]
+  /** Who is in the group, as worked out from the roster and those cards. */
   readonly directory: Directory
   /** True if the owner has said `force`, and so goes ahead without data that cannot be read. */
   readonly isForced: boolean

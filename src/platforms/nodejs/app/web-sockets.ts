@@ -16,8 +16,9 @@ import { headOf } from '../../../adapters/net/request-head.nodejs.ts'
  */
 const passedHeaders = ['sec-websocket-key', 'sec-websocket-version', 'sec-websocket-protocol']
 /**
- * A client controls the start of `X-Forwarded-For`. Only the end is passed on, so that a long
- * header cannot hide the addresses that the proxies have added.
+ * A client can put anything into `X-Forwarded-For`, and each proxy appends the address that it
+ * sees. The peer reads only a bounded start of the request, so a client's long header could push
+ * the proxies' addresses out of it. Therefore only the end of the header is passed on.
  */
 const forwardedBytesMax = 1024
 

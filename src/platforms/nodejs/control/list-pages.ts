@@ -31,12 +31,15 @@ export async function* rangePages(
     const page = await peer.range(list, {
       ...options,
       [bound]: next,
+      // With the bounds of the whole range, a cached page can tell whether it is complete together
+      // with the pages before it.
       firstPage: { from: options.from, to: options.to },
       limit: Math.min(remaining, pageItems)
     })
     // A page with `from: 'kept'` comes from this peer's cache, because no owner has answered. If
-    // the owners answer again in the middle of the range, their pages are newer than the cached
-    // ones before, so the range no longer counts as whole.
+    // the owners answer again in the middle of the range, old pages are followed by new ones. The
+    // old pages may lack an item that was added after they were cached, so the range no longer
+    // counts as whole.
     const isWhole = page.isWhole && (page.from === 'kept' || !hadCachedPage)
     hadCachedPage ||= page.from === 'kept'
     yield { items: page.entries, from: page.from, isWhole }

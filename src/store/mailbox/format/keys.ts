@@ -1,6 +1,10 @@
 /**
- * Derives the keys of a group's mailbox from its secret, by HKDF-SHA-256 (RFC 5869). The two keys
- * are independent, so whoever has only the id and the read key can read, and cannot write.
+ * Derives the keys of a group's mailbox from its secret, by HKDF-SHA-256 (RFC 5869). The *read key*
+ * encrypts the mailbox's contents, and the *signing key* signs writes to it. The mailbox's *id* is
+ * the public half of the signing key.
+ *
+ * Neither key can be computed from the other. A viewer's read-only secret has only the id and the
+ * read key, so she can read, and cannot write.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'

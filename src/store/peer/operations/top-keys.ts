@@ -28,7 +28,7 @@ export interface TopOptions {
 
 export interface TopKeys extends Rankings {
   readonly clients: readonly ClientStats[]
-  /** Copies that were read, on all members together. */
+  /** How many stored copies of keys the members' scans have read in total. */
   readonly copies: number
   readonly partitions: number
   /** Partitions with an owner that read all its keys. */
@@ -76,6 +76,8 @@ export async function topKeys(
     })
   )
   return {
+    // Requests count both for an item and for its list. A list is left out if its numbers only
+    // repeat those of one of its items.
     ...ranked(withoutRepeatedLists(keys), limit),
     clients: heaviest(clients, limit),
     copies,

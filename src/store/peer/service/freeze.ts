@@ -23,10 +23,13 @@ export async function freeze(peer: RunningPeer): Promise<void> {
   peer.mustRun()
   const { storage, clock, options } = peer.run
   await storage.write(withShare([{ type: 'put', key: frozenKey, value: Uint8Array.of(1) }]))
-  // The row takes effect at a start, so the peer restarts, after the calls under way have ended.
+  // A peer reads the row `frozenKey` only when it starts, so it must restart. The calls under way
+  // end first. The callback is empty because there is nothing more to write before the restart.
   if (!peer.run.isFrozen) peer.restart(async () => undefined)
   await peer.restarting
   peer.mustRun()
+  // The peer can still be unfrozen, for example because `restart` does nothing while the peer is
+  // leaving.
   if (!peer.run.isFrozen)
     throw new StoreError('ERR_ABORTED', 'Another tab is leaving the old group. Try again.')
   // Wait a while for the outbox to empty into this peer's replica, where each write gets its final

@@ -23,11 +23,13 @@ export interface PeerStateCopy {
   readonly members: readonly MemberInfo[]
   readonly metrics: Readonly<Record<string, number>>
   /**
-   * The `sync()` state of the whole peer. A tab also gives it as the state of each key and list,
-   * until a leader has sent those (`followed-sync.ts`).
+   * The `sync()` state of the whole peer. Until a leader has sent the states of single keys and
+   * lists, a tab answers with this state for them too (`followed-sync.ts`).
    */
   readonly sync: SyncState
+  /** True while the outbox has a write that the owners have refused. */
   readonly hasRefused: boolean
+  /** How far this peer's wall clock is ahead of the servers' clocks. */
   readonly clockLeadMs: number
   /** What a tab needs to compute the rings itself. That is far smaller than the rings. */
   readonly rings: {

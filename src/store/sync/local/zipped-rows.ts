@@ -8,6 +8,7 @@
  */
 
 interface NamedRow {
+  /** The key as a string, so that it can be compared with `===` and `<`. */
   readonly name: string
   readonly key: Uint8Array
   readonly value: Uint8Array | undefined

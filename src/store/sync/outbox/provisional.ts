@@ -8,8 +8,9 @@
  *
  * Say that Ada writes "milk" offline, and reads the key. The context that she gets has the
  * provisional dot of "milk". She passes that context to her put of "tea". The key's owners would
- * not understand the dot, so the outbox takes it out, and names "milk" by its request id instead
- * (`entry-maker.ts`). The code calls a write that is named in this way *undotted*.
+ * not understand the dot, so the outbox takes it out of the context. Instead it lists "milk" among
+ * the writes that "tea" supersedes, where the request id identifies it (`entry-maker.ts`). The code
+ * calls a write that is named in this way *undotted*.
  */
 import { fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
@@ -25,7 +26,11 @@ export function provisionalDot(request: RequestId): Dot {
   return { actor, counter: 1 }
 }
 
-/** Adds writes that have no real dot to what a writer has seen, so that it supersedes them. */
+/**
+ * Makes a new write supersede the undotted writes with these request ids, by adding them to what
+ * its writer has `seen`. Each item of `writes` must have a dot, so these get their provisional
+ * ones, by which `isUndotted` recognises them. The context gets no provisional dot.
+ */
 export function withUndotted(seen: Seen, requests: readonly RequestId[]): Seen {
   if (requests.length === 0) return seen
   const writes = requests.map(request => ({ dot: provisionalDot(request), request }))

@@ -1,6 +1,7 @@
 /**
- * Names the scopes of `peer.sync()`, which tells an app whether its writes are saved. A *scope* is
- * what the app asks about: one key, one list, or the whole peer.
+ * Names the scopes of `peer.sync()`, which tells an app whether its writes are saved. In this file,
+ * a *scope* is what the app asks about: one key, one list, or the whole peer. It is not the scope
+ * of `collection.in(name)`.
  *
  * A write counts in every scope that contains it. While Ada's write of `['tasks', 'milk']` is being
  * saved, that key, the list `tasks` and the whole peer are all `'saving'`.
@@ -35,9 +36,12 @@ export function scopesOf({ key, list }: CheckedScope): readonly [own: string, ..
 }
 
 /**
- * The scopes between a key's own and the whole peer, which is usually just that of its list. A Yjs
- * document stores each edit as an item of a hidden list, but the app asks about the document's key.
- * So such an edit also counts in the scopes of that key.
+ * Returns the scopes that contain a key, apart from the key's own and the whole peer. Usually that
+ * is just the key's list.
+ *
+ * A Yjs document stores each edit as an item of a hidden list, but the app asks about the
+ * document's key. So such an edit also counts in the scope of the document's key, and in the scopes
+ * that contain that key.
  */
 export function sharedScopesOf(key: Uint8Array): readonly string[] {
   const list = partsOf(key)?.[0]

@@ -8,17 +8,20 @@ import { textOf } from '../../support/text.ts'
 
 /**
  * A larger value becomes text only when the text is asked for. Strings lie on the JavaScript heap,
- * which is limited, and byte arrays lie outside it. So a write of 1 MiB that wakes 1,000 feeds at
- * once would otherwise take 1 GiB of the heap.
+ * which is limited, and byte arrays lie outside it. If a write of 1 MiB woke 1,000 feeds at once,
+ * and each decoded the value, the texts would take 1 GiB of the heap.
  */
 const smallBytesMax = 4096
 
-/** Leaves the text of a large value to {@link withLargeTexts}. */
+/** Decodes a small value. Returns `undefined` for a large one, see {@link withLargeTexts}. */
 export function smallTextOf(value: Uint8Array): string | undefined {
   return value.length > smallBytesMax ? undefined : textOf(value)
 }
 
-/** Completes a result that was made with {@link smallTextOf}. */
+/**
+ * Takes a result whose texts were made by {@link smallTextOf}, and installs the getters for the
+ * texts of its large values. It changes the result in place.
+ */
 export function withLargeTexts<Result extends Pick<GetResult, 'siblings' | 'texts'>>(
   result: Result
 ): Result {

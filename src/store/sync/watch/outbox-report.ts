@@ -6,10 +6,12 @@
  * The *outbox*, the device's queue of its own writes, keeps a write after its acknowledgement. It
  * compares that write with the owners' record of the key, to notice if they have lost it, and to
  * drop it once it is old. Normally a change in the list brings that record. But if nobody edits the
- * list after Ada's write, no change comes, and her write would never be compared again. So while
- * the source is live, this class goes through the outbox's keys in the list once a minute. For each
- * key that the source is up to date on, it reports the source's record, or an empty record if the
- * key is absent.
+ * list after Ada's write, no change comes, and her write would never be compared again.
+ *
+ * So this class goes through the outbox's keys in the list once a minute, while the source is
+ * *live*, which means that it has caught up and brings changes as they happen. If the source
+ * follows a key and has missed no change of it (`isCurrent`), the class reports the source's
+ * record, or an empty record if the key is absent.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
@@ -40,6 +42,7 @@ export class OutboxReport {
 
   *#reportEachKey(): Generator<undefined> {
     const { peer, watched } = this.#dependencies
+    // The `overlay` is the outbox as the local view sees it: this device's own writes.
     const { overlay } = peer.view
     for (const key of [...overlay.keys(watched.list)]) {
       const name = toMapKey(key)

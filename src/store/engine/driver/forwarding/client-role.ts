@@ -18,15 +18,17 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
   const { handlers, network, ringPeer, direct } = dependencies
   const choice = new GatewayChoice(dependencies)
   const members = new ForwardedMembers(dependencies, () => choice.reachable[0])
+  // This tells the protocol which members it can reach through the gateway, and so need not dial.
   ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
   const trial = new GatewayTrial(dependencies, choice)
   // The protocol reports the duration of each put, and enough slow ones begin a trial.
   ringPeer.putTook = ms => trial.putTook(ms)
   return {
     handlers: {
-      // A real connection replaces the session with that member, if there is one. A member is
-      // dialled directly after the gateway has failed to reach it. `dialled` says that such a dial
-      // is over, here and in `unreachable`, so the next attempt goes through the gateway again.
+      // A real connection replaces the session with that member, if there is one. If the gateway
+      // fails to reach a member, that member is marked to be dialled directly. `members.dialled`
+      // clears the mark when the dial has succeeded (here) or failed (in `unreachable`). The next
+      // time that the member has no connection, the gateway is tried again.
       connected: peer => {
         members.close(peer)
         members.dialled(peer)
