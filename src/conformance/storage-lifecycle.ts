@@ -1,6 +1,10 @@
 /**
  * The part of the storage suite about the storage as a whole: opening and closing, accounting,
  * damage and formats.
+ *
+ * Each case gets an open `storage`, and its `place`: the *location* where the data lies, such as a
+ * folder or a database. Through `place`, a case opens the same data again, or tampers with it from
+ * outside.
  */
 import type { Storage, StorageRow } from '../dynamo/ports/storage.ts'
 import { expectError, expectSame, expectTrue } from './assertions.ts'

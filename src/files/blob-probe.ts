@@ -18,7 +18,10 @@ const probeMsMax = 10_000
 const isRefusal = (error: unknown): boolean =>
   error instanceof DOMException && ['UnknownError', 'DataCloneError'].includes(error.name)
 
-/** Resolves to false in doubt, and never rejects for a failed write. */
+/**
+ * Resolves to true only if the browser has clearly refused the blob. After a timeout, or a write
+ * that has failed for another reason, it resolves to false.
+ */
 export function areBlobsRefused(): Promise<boolean> {
   let timer: ReturnType<typeof setTimeout> | undefined
   return new Promise<boolean>(resolve => {

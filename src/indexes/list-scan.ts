@@ -3,7 +3,8 @@
  *
  * An index normally follows the list's change *feed*, which comes from a server. Ada opens the app
  * on a train, so there is no feed. Her stored index may be older than her cached copies, because it
- * is only updated while a page uses it. This scan then stands in for it (`running-index.ts`).
+ * is only updated while a page uses it. The index that this scan builds is then used in place of
+ * the stored one (`running-index.ts`).
  */
 import { isStoreError } from '../dynamo/core/errors.ts'
 import type { RangeResult } from '../store/api/requests.ts'
@@ -34,6 +35,9 @@ export async function scanList<Value>(
   const scanned = new StoredIndex(memoryRecords(), '')
   let from: Uint8Array | undefined
   do {
+    // The cached pages may date from different times. With `firstPage`, a page has `isWhole` only
+    // if the cache is complete from the start of the list (`{}`: no bounds) to the end of that
+    // page.
     const page: RangeResult | undefined = await source.device.peer
       .range(source.list, { from, limit: pageEntries, firstPage: {}, signal })
       .catch(unlessUnknown)
@@ -41,8 +45,9 @@ export async function scanList<Value>(
     from = page.next
     const state = { cursor: '', reset: false, isCurrent: from === undefined }
     await scanned.apply(state, await indexAll(source.index, page.entries, maybeYield), maybeYield)
-    // A commit splits the index's pages, so that no later sort holds the thread for long. Its
-    // revision only has to differ from the last one.
+    // The index keeps its rows in sorted chunks, and a commit splits those that have grown large.
+    // Committing after each page of the list keeps them small, so that no sort blocks the thread
+    // for long. The argument is a revision id, which only has to differ from the one before.
     await scanned.commit(String(scanned.state.entries), maybeYield)
   } while (from !== undefined)
   return scanned

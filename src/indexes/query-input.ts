@@ -12,7 +12,10 @@ const rangeOptions = ['prefix', 'startsWith', 'from', 'to']
 
 export interface CheckedQuery {
   readonly span: Span
-  /** An entry must also have a key in each of these spans. */
+  /**
+   * An entry can have several keys in one index. To match, it needs a key in `span`, and also a key
+   * in each of these spans.
+   */
   readonly and: readonly Span[]
   readonly isReverse: boolean
   readonly limit: number
@@ -60,5 +63,6 @@ function spanIn(reader: OptionReader): Span {
   if (startsWith !== text)
     reader.problem('ERR_OPTIONS', `startsWith must be a text, got ${kindOf(text)}`)
   const span = reader.check('prefix, from or to', () => spanOf({ prefix, startsWith, from, to }))
+  // An invalid range has no span. The empty one only stands in until `reader.finish` throws.
   return span ?? { from: '', to: '' }
 }

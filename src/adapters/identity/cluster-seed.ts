@@ -19,10 +19,11 @@ export type Scrypt = (password: string, salt: string, options: typeof cost) => P
  * guessing slow.
  *
  * The exception is the secret in a group's invite. `createInvite` gives it 125 random bits, for
- * which the fast HKDF-Extract (RFC 5869) is enough. Such a secret is recognised by the cluster's
- * name, which `inviteClusterOf` derives from the secret. A weak secret does not take this fast path
- * by accident, because no call derives a cluster's name from a secret that the caller chose. A
- * caller would have to build such an invite by hand, with its checksum.
+ * which the fast HKDF-Extract (RFC 5869) is enough. An invite's cluster is named after its secret,
+ * by `inviteClusterOf`, so the fast path is taken if the name and the secret match in that way.
+ *
+ * A weak secret cannot match by accident, because the library derives such names only from secrets
+ * that it has generated. A caller would have to build the invite by hand, with its checksum.
  *
  * Spaces around the secret do not count.
  */

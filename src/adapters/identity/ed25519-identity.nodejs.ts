@@ -15,8 +15,8 @@ export function nodejsIdentity(seed: Uint8Array): Identity {
   // Not `Buffer.concat`, which would leave the secret in a pool that other buffers share.
   const der = Buffer.from(concatBytes(privatePrefix, checkedSeed(seed)).buffer)
   const key = createPrivateKey({ key: der, type: 'pkcs8', format: 'der' })
-  // OpenSSL derives the public key too. In JavaScript, the first one would cost a tenth of a peer's
-  // start.
+  // OpenSSL derives the public key too. In JavaScript, the first such derivation in a process would
+  // take a tenth of the time that a peer needs to start.
   const { x = '' } = createPublicKey(key).export({ format: 'jwk' })
   return {
     peerId: peerIdOf(new Uint8Array(Buffer.from(x, 'base64url'))),

@@ -14,8 +14,8 @@ import { isUrl } from './join-url.ts'
 import { fetchPeerList, type PeerList } from './peer-list.ts'
 
 /**
- * A socket or list that no dial has taken by this time is dropped. A server closes a silent socket
- * after 8 seconds.
+ * A socket or list is dropped if no dial has taken it within this time. It is shorter than the 8
+ * seconds after which a server closes a silent socket.
  */
 const unusedTimeoutMs = 5000
 

@@ -1,14 +1,15 @@
 /**
- * A server's libp2p circuit relay, patched so that a reservation lasts exactly as long as its peer
- * is connected. A *reservation* is a peer's slot at the relay, which lets others dial that peer
- * through it.
+ * A server's libp2p circuit relay, patched so that reservations never expire. A *reservation* is a
+ * peer's slot at the relay, which lets others dial that peer through it. A peer keeps its slot
+ * while it is connected. The slots of disconnected peers are freed when the relay is full.
  *
- * libp2p's own reservations end by timers, which causes three faults:
+ * libp2p's own reservations expire after two hours unless they are renewed, which causes three
+ * faults:
  * - A reservation is not freed when its peer disconnects, so closed tabs fill all slots.
- * - A renewal does not cancel the earlier reservation's timer, and that timer ends every relayed
- *   connection after four hours.
- * - A device compares the time of expiry with its own clock. If that clock is two hours ahead, the
- *   device gets no reservation.
+ * - A renewal starts a timer that later renewals fail to cancel. That timer ends every relayed
+ *   connection after about four hours.
+ * - A device compares the time of expiry with its own clock. If that clock is two hours ahead, each
+ *   new reservation seems to have expired already, so the device gets none.
  */
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { PeerId } from '@libp2p/interface'

@@ -22,6 +22,7 @@ export function errorOf(status: number, text: string): StoreError {
   const { message } = Object(reported) as { message?: unknown }
   const error = (words: string, more = {}): StoreError =>
     new StoreError(CODES[status] ?? 'ERR_NETWORK', words, { details: { status, ...more } })
+  // `missingError(true)` says that the file was deleted.
   if (status === 404 && isDeleted === true) return missingError(true)
   if (status === 405)
     return error('The handler does not take this call. Pass all HTTP methods on to it.')
@@ -32,10 +33,10 @@ export function errorOf(status: number, text: string): StoreError {
         'Raise its limit on bodies, such as client_max_body_size of nginx.',
       { isOfProxy: true }
     )
-  // The answer has no error of the handler. An app's own middleware in front of the handler (a
-  // *guard*) may refuse with a status alone. `isOfGuard` marks that, so that the page's session can
-  // check whether the login has ended. But a 403 with an HTML body is taken for the page of a proxy
-  // or a login portal, and counts as a network error.
+  // The body is not the handler's JSON error, so something else has answered. An app's own
+  // middleware in front of the handler (a *guard*) may refuse with a status alone. `isOfGuard`
+  // marks that, so that the page's session can check whether the login has ended. But a 403 with an
+  // HTML body is taken for the page of a proxy or a login portal, and counts as a network error.
   const isRefusal = status === 401 || (status === 403 && !text.trimStart().startsWith('<'))
   return isRefusal
     ? error(`The request for the file was answered with ${status}.`, { isOfGuard: true })
@@ -48,6 +49,7 @@ export function errorOf(status: number, text: string): StoreError {
  */
 export function errorOfS3(status: number, text: string): StoreError {
   const code = s3CodeOf(text)
+  // `missingError(false)` says that the file is not uploaded yet.
   if (code === 'NoSuchKey') return missingError(false)
   if (code === 'InvalidRange') return otherSize()
   if (code === undefined && status !== 413 && status !== 501) return foreignAnswer(status)

@@ -15,6 +15,7 @@ export function extended(previous: HistoryRecord, next: HistoryRecord): HistoryR
 }
 
 function continues(previous: HistoryRecord, next: HistoryRecord): boolean {
+  // `source` names the device that made the change, and the server that took it.
   if (previous.source !== next.source || previous.user !== next.user) return false
   if (previous.type !== 'edited' || next.at - previous.at > typingPauseMsMax) return false
   // Say that Ada changes "unpaid" to "paid", and back. Both edits look like typing, but one record
@@ -24,8 +25,9 @@ function continues(previous: HistoryRecord, next: HistoryRecord): boolean {
 }
 
 /**
- * True if a record looks like a keystroke in one text. "Gas" to "Gas s" is typing. "open" to "done"
- * is not, however fast it follows.
+ * True if a change came from a page, rather than by HTTP or from server code, and looks like a
+ * keystroke in one text. "Gas" to "Gas s" is typing. "open" to "done" is not, however fast it
+ * follows.
  */
 export function isTyped(next: HistoryRecord): boolean {
   return next.via === 'page' && isKeystroke(next)

@@ -2,10 +2,10 @@
  * A list's change feed as server-sent events. The id of an event is its cursor. So a client that
  * connects again with `Last-Event-ID` resumes after the last event that it got whole.
  *
- * A stream must not outlive the user's permission to read the list (her *grant*), so the login is
- * asked again while it runs. Some frameworks cannot notice a logout in a request that has begun. So
- * a stream also ends after an hour, as a peer's access token does, and the client comes back with a
- * new request.
+ * A stream must not outlive the user's permission to read the list (her *grant*), so the app's
+ * `login` function is called again at intervals. That is not always enough: with some frameworks,
+ * `login` keeps giving the same answer for one request, even after a logout. So a stream also ends
+ * after an hour, as a peer's access token does, and the client comes back with a new request.
  */
 import { utf8 } from '../../store/support/text.ts'
 import type { Call } from './call.ts'
@@ -45,6 +45,7 @@ function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnT
   let hasBegun = false
   let pendingEvent: Promise<Uint8Array | undefined> | undefined
   const nextEvent = async (): Promise<Uint8Array | undefined> => {
+    // If the last wait ended without an event, its read is still under way, and is awaited again.
     pendingEvent ??= events.next()
     const event = await within(pendingEvent, checkAtMs - performance.now())
     if (event === undefined) return undefined

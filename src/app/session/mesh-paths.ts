@@ -10,17 +10,20 @@ export const healthPath = '/mesh/health'
 
 /**
  * In this header a page names the cluster and the *authority* (the public half of the server's key)
- * that its data came from. A server that has lost its folder has a new key, and so can tell that it
- * would show this device empty lists.
+ * that its data came from. A server keeps its key in its data folder, so one that has lost the
+ * folder has a new key. If a page names another key, the server concludes that it has lost that
+ * page's data. It then refuses the page, which would otherwise be shown empty lists.
  */
 export const knownDataHeader = 'dynamesh-known-data'
 
 /**
- * In this header a page says when the key of that authority was made. Say that the server runs for
- * an hour without its volume, and makes a new key in the empty folder. A browser whose first visit
- * is in that hour knows a newer key than the volume's. When the volume is back, that browser's key
- * is unknown to the server, which would take that for a loss of its data, and refuse the browser.
- * This header shows that the browser's key is the newer one, so it is let in.
+ * In this header a page says when the key of that authority was made. A server does not refuse a
+ * page whose key is newer than its own.
+ *
+ * Say that a server with the key A starts by mistake without its data folder, and makes the key B.
+ * Ada visits for the first time, and learns B. An hour later the folder is back, and with it A. Ada
+ * names a key that the server does not have, although the server has its real data. B is newer than
+ * A, so she is let in.
  */
 export const knownSinceHeader = 'dynamesh-known-since'
 

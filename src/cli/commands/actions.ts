@@ -1,6 +1,7 @@
 /**
- * `dynamesh actions`: lists the *stuck* actions, which are commands of devices that keep failing at
- * the back ends. It also retries or abandons one, and pauses the back ends.
+ * `dynamesh actions`: lists the *stuck* actions. An action is a device's request to the app's back
+ * ends, and it is stuck if it keeps failing there. The command can also retry or abandon an action,
+ * and pause the back ends.
  */
 import type { StuckAction } from '../../entry/actions.ts'
 import { operatorOf } from '../access/actions-operator.ts'

@@ -156,7 +156,10 @@ async function report(
   if (!durable) terminal.note(notDurable)
 }
 
-/** The file may be read twice, so what comes through a pipe is saved first. */
+/**
+ * Calls `use` with the path of a regular file. An import may read its file twice, to check it and
+ * then to write it. A pipe can be read only once, so its bytes are saved in a temporary file.
+ */
 async function withFile(
   name: string,
   terminal: Terminal,

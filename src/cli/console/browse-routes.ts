@@ -20,8 +20,8 @@ export interface Browsed {
   // The options by which a peer is admitted to the cluster. The page is given the same ones.
   readonly entry: Pick<PeerOptions, 'secret' | 'open' | 'authority'>
   /**
-   * Issues a client's ticket, in a cluster with an authority. The key itself never reaches the
-   * page.
+   * Issues a client's ticket for the page. It is `undefined` unless the cluster has an *authority*,
+   * a key that signs tickets. That key stays in this process, and never reaches the page.
    */
   readonly ticketFor: ((peerId: string) => string) | undefined
 }

@@ -12,7 +12,11 @@ import { printableJson } from '../../store/support/escape.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { metricsHost } from './metrics-flags.ts'
 
-/** Serves metrics until `signal` aborts, if they were asked for. */
+/**
+ * Returns `peer` with the calls of the control socket added to it. With `--metrics-port`, it also
+ * serves metrics until `signal` aborts. `data` is the peer's data folder, whose disk space is among
+ * the metrics.
+ */
 export async function operate(
   peer: Peer,
   data: string,

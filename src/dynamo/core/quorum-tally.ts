@@ -24,8 +24,8 @@ export function quorumTally(needed: number): QuorumTally {
 }
 
 /**
- * Records that `peer` was asked; asking again after a failure gives it another chance, an
- * acknowledgement stands.
+ * Records that `peer` was asked. A peer that had failed becomes pending again. A peer that has
+ * already acknowledged stays acknowledged.
  */
 export function ask(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer) || tally.pending.includes(peer)) return tally
@@ -56,7 +56,7 @@ export function acknowledge(tally: QuorumTally, peer: PeerId): QuorumTally {
   }
 }
 
-/** Records that `peer` said no or stayed silent; an acknowledgement stands. */
+/** Records that `peer` refused or stayed silent, unless it has already acknowledged. */
 export function fail(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer) || tally.failed.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally
@@ -70,7 +70,7 @@ export function wasAsked(tally: QuorumTally, peer: PeerId): boolean {
   )
 }
 
-/** True when the peers asked so far can no longer reach the quorum. */
+/** True if the quorum would be missed even if every pending peer acknowledged. */
 export function isShort({ needed, acknowledged, pending }: QuorumTally): boolean {
   return acknowledged.length + pending.length < needed
 }

@@ -8,13 +8,15 @@
  * member uses this interface over HTTP, and the relay implements it on a bucket.
  * `docs/design/dynamo.md` has the format.
  *
- * Each call rejects with `ERR_MAILBOX` if the relay is away, refuses, or makes no progress. The
- * error has `details.isUnreachable` if the relay itself has not answered.
+ * Each call rejects with `ERR_MAILBOX` if the relay is unreachable, refuses, or makes no progress.
+ * The error has `details.isUnreachable` if the relay itself has not answered.
  */
 export interface MailboxPort {
-  /** The names of the segments, oldest first. `undefined` if they still have `knownDigest`. */
+  /** The listing, oldest segment first. `undefined` if its hash is still `knownDigest`. */
   list(knownDigest: string, signal?: AbortSignal): Promise<readonly string[] | undefined>
-  /** A long poll: resolves once the listing may no longer have `knownDigest`, or after a while. */
+  /**
+   * A long poll: resolves once the listing's hash may differ from `knownDigest`, or after a while.
+   */
   wait(knownDigest: string, signal: AbortSignal): Promise<void>
   /** `undefined` for a segment that is gone. */
   read(name: string, signal?: AbortSignal): Promise<Uint8Array | undefined>
@@ -33,8 +35,9 @@ export interface RemoteMailbox extends MailboxPort {
   /** With `resume`, it resolves to the segment's bytes from that offset. */
   read(name: string, signal?: AbortSignal, resume?: ResumedRead): Promise<Uint8Array | undefined>
   /**
-   * Opens a WebSocket to the relay. The listener is never called before `openSocket` has returned.
-   * A socket with the purpose `'waiting'` counts towards the relay's limit of long polls.
+   * Opens a WebSocket to the relay, on which the relay announces new segments and answers requests.
+   * The listener is never called before `openSocket` has returned. A socket with the purpose
+   * `'waiting'` counts towards the relay's limit of long polls.
    */
   openSocket(listener: SocketListener, purpose?: 'waiting'): MailboxSocket
 }
@@ -46,7 +49,7 @@ export interface ResumedRead {
 }
 
 export interface MailboxSocket {
-  /** Only after the first frame has arrived. */
+  /** Must not be called before the listener has received the relay's first message. */
   send(text: string): void
   close(): void
 }

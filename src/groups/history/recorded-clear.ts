@@ -3,7 +3,8 @@
  * from the *bin*, which is the history's list of deleted entries.
  *
  * The peer deletes a list page by page, and may run in another tab. Before it deletes a page, it
- * calls `recordPage` here, and waits until a signed record of each entry's delete is stored.
+ * calls `recordPage` here, and waits until a *record* of each entry's delete is stored. A record
+ * here is one signed item of the history.
  */
 import type { ClearCollectionOptions, ClearResult } from '../../store/api/clearing.ts'
 import type { Recording } from '../../store/peer/collections/collection.ts'
@@ -17,11 +18,13 @@ export async function clearWithRecords(
   options: ClearCollectionOptions | undefined
 ): Promise<ClearResult> {
   const recordings: Recording[] = []
-  // The result of the whole `clear`. If that fails, the recorder *withdraws* the records, which
-  // means that it deletes them again.
+  // The result of the whole `clear`. If it fails and has certainly deleted nothing, the recorder
+  // *withdraws* the records, which means that it deletes them again. If it may have deleted some
+  // entries, the records stay.
   const outcome = Promise.withResolvers<ClearResult>()
   const recordPage = async ({ listIndex, items }: ClearedPage): Promise<void> => {
-    // Index 0 is the collection's own list. The scopes that the option `groups` names follow it.
+    // The option `groups` names scopes of the collection to clear as well. `listIndex` is 0 for the
+    // collection's own list, and counts those scopes from 1.
     const scope = options?.groups?.[listIndex - 1]
     const cleared = scope === undefined ? list : new RecordedList(list.plain.in(scope), list.keepMs)
     const deletes = items.map(async ({ itemText, siblings }) => {

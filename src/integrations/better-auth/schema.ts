@@ -3,7 +3,10 @@
  * keys and expiries.
  */
 
-/** Its values are those of SQLite: a date is ISO text, a flag is 0 or 1, and JSON is text. */
+/**
+ * A row of a table. Its values have plain types, as they would in SQLite: a date is ISO text, a
+ * boolean is 0 or 1, and JSON is text.
+ */
 export type Row = { readonly id: string } & Readonly<Record<string, unknown>>
 
 export interface Index {

@@ -16,7 +16,8 @@ const unread: GroupsState = { groups: undefined, error: undefined }
 
 /**
  * The groups of this device, with the changes of all tabs; `undefined` until they have been read,
- * and on a server. It runs no peer. A failed first read goes to the error boundary.
+ * and during server-side rendering. The hook starts no peer. A failed first read goes to the error
+ * boundary.
  *
  * @example const names = useGroups(groups)?.map(({ name }) => name)
  */
@@ -27,8 +28,11 @@ export function useGroups(groups: Groups): readonly Group[] | undefined {
 }
 
 /**
- * The peer of a group; `undefined` until it has started, and if this device has no such group. After
- * a replaced link, it is the peer of the new link, which with `followLinks` is the same one. Components share it, as with `usePeer`.
+ * The peer of a group; `undefined` until it has started, and if this device has no such group.
+ * Components share the peer, as with `usePeer`.
+ *
+ * When the group's link is replaced, the hook returns a new peer for the new link. With the option
+ * `followLinks`, the running peer moves to the new link instead, and the hook keeps returning it.
  *
  * @example const opened = useGroupPeer(groups, group.id)
  */
@@ -64,8 +68,8 @@ export function useOwnName(groups: GroupsWithPeople): string | undefined {
 }
 
 /**
- * Whether this device gets the notices of a group, for a switch; `undefined` until that has been
- * read. It needs the option `notifications`.
+ * Whether this device gets a group's push notifications, for example to show an on/off switch;
+ * `undefined` until that has been read. It needs the option `notifications`.
  *
  * @example const isBlocked = useNotifications(groups, group.id)?.status === 'denied'
  */

@@ -24,6 +24,7 @@ export function pageParts(clock: ReturnType<typeof workerClock> = workerClock())
       const limits = bytesMax === undefined ? {} : { bytesMax }
       return name === 'memory' ? memoryStorage(limits) : tabStorage(name, limits)
     },
+    // `goodbye` runs when the page closes, so that the peer can tell the others that it is going.
     onGoodbye: goodbye => {
       globalThis.addEventListener('pagehide', goodbye)
       return () => {

@@ -1,6 +1,6 @@
 /**
- * The cluster's key, and the tickets that it signs. For servers: the key must never reach a
- * browser.
+ * The cluster's key, and the tickets that it signs. Use these calls only on a server, because the
+ * key must never reach a browser.
  */
 import { nodejsIdentity } from '../../adapters/identity/ed25519-identity.nodejs.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
@@ -44,8 +44,8 @@ export function issueTicket(key: string, options: TicketOptions): string {
 }
 
 /**
- * Caches the identity of the last key. An app signs all tickets with one key, and preparing that
- * key costs more than a signature.
+ * Caches the key pair of the key that was used most recently. An app signs all tickets with one
+ * key, and preparing that key costs more than a signature.
  */
 let last: { readonly key: unknown; readonly identity: Identity } | undefined
 

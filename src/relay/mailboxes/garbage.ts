@@ -3,11 +3,12 @@
  * *mailbox* is a group's log of encrypted *segments*. Each object holds one segment, and its
  * *label* is the part of its path after the mailbox's id (`objects.ts`).
  *
- * An object becomes garbage in two ways: a later segment replaces it, or its write was reported as
- * failed and was stored all the same.
+ * An object becomes garbage in two ways: a change of the mailbox drops its segment from the log, or
+ * its write was reported as failed and was stored all the same.
  *
  * The objects that are still to be deleted are remembered only in memory. After a restart, the
- * relay finds them again at the first use of their mailbox.
+ * relay finds them again at the first use of their mailbox: the mailbox's newest object names all
+ * segments that still count, so any other object is garbage.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Bucket } from '../../store/support/bucket.ts'

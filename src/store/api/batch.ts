@@ -3,7 +3,7 @@ import type { Collection, CollectionReads } from './collections.ts'
 import type { ContextInput, KeyInput, ValueInput } from './keys.ts'
 import type { DeleteOptions, PutOptions, UpdateChange, WriteOptions } from './requests.ts'
 
-/** The `timeoutMs` applies to each of the reads and writes that a batch takes. */
+/** The options of a whole batch. `timeoutMs` limits each read and each write in it separately. */
 export type BatchOptions = Pick<WriteOptions, 'until' | 'timeoutMs' | 'retryOnOverload' | 'signal'>
 
 /** The options of one put or update in a batch. */
@@ -12,14 +12,14 @@ export type BatchPutOptions = Pick<PutOptions, 'expiresAt'>
 /** The options of the put of an entry in a batch. */
 export interface BatchEntryOptions extends BatchPutOptions {
   /**
-   * Only for a collection with a codec: the value replaces what this context has seen, and `null`
-   * replaces nothing.
-   * @default none: it replaces the values that the batch reads
+   * Only for a collection with a codec. The put replaces the values that this context has seen.
+   * With `null` it replaces nothing, so existing values stay as its siblings.
+   * @default the batch reads the entry, and the put replaces all values that it finds
    */
   readonly context?: ContextInput | undefined
 }
 
-/** Either kind of collection, as `peer.collection` or `in` has returned it. */
+/** A collection with a data type or with a codec, from `peer.collection` or `collection.in`. */
 export type BatchCollection<Value> = CollectionReads<Value> & Pick<Collection<Value>, 'update'>
 
 export interface BatchResult {
@@ -28,12 +28,14 @@ export interface BatchResult {
 }
 
 /**
- * Collects the writes of one `peer.batch`. Several writes of one entry or key are made on top of
- * each other, and become one. A write with a context must be the only one of its key.
+ * Collects the writes of one `peer.batch`. If you write one entry or key several times, each write
+ * builds on the result of the one before, and only the final result is stored. A write with a
+ * context must be the only write of its key in the batch.
  */
 export interface Batch {
   /**
-   * States the whole value of an entry. With a codec too, it replaces the values that are read.
+   * Sets the whole value of an entry. It needs no context, even in a collection with a codec: the
+   * batch reads the entry first, and replaces the values that it finds.
    *
    * @example await peer.batch(batch => batch.put(items, 'milk', { title: 'Milk', done: false }))
    */
@@ -62,8 +64,8 @@ export interface Batch {
     options?: BatchPutOptions
   ): void
   /**
-   * Calls `change` once with the values of a key, and writes its result. `undefined` deletes. What
-   * others write meanwhile stays beside the result.
+   * Calls `change` once with the values of a key, and writes its result. A result of `undefined`
+   * deletes the key. A value that another peer writes meanwhile is kept as a sibling.
    *
    * @example await peer.batch(batch => batch.update('greeting', values => values[0] ?? 'hello'))
    */
@@ -75,7 +77,8 @@ export interface Batch {
    */
   delete<Value>(collection: BatchCollection<Value>, id: string): void
   /**
-   * Deletes what `context` has seen of a key, or with `force` what this peer sees.
+   * Deletes the values of a key that `context` has seen. With `force`, it deletes the values that
+   * this peer sees.
    *
    * @example await peer.batch(batch => batch.delete('cart:42', context))
    */

@@ -3,8 +3,9 @@
  * costs money. It uses two token buckets (rate limiters, not storage buckets), which refill at the
  * same rate and differ in size.
  *
- * Normally an upload needs a token of each. Once the small one is empty, all who wait for the
- * backup share one segment a second, as in a group commit.
+ * Some work on a server, such as an action, goes on only when its commits are in the backup, so
+ * that a restore cannot lose them. Normally an upload needs a token from each bucket. Once the
+ * small one is empty, all such work shares about one segment a second, as in a group commit.
  *
  * That would be too slow for a *backlog*. Say that Ada's device brings 600 offline actions. Each
  * waits until the one before is backed up, so they cannot share a segment, and would take ten
@@ -14,8 +15,8 @@
 
 const burstMax = 20
 /**
- * The large token bucket holds an hour's requests. That covers all the actions that one device can
- * have waiting, even if each takes an invoice number, and so waits for an upload of its own.
+ * The large token bucket holds an hour's requests, at one a second. That covers all the actions
+ * that one device can have waiting, even if each of them needs an upload of its own.
  */
 const backlogBurstMax = 3600
 

@@ -12,8 +12,8 @@ import { textOf, utf8, utf8Bytes } from './text.ts'
  */
 export const userBytesMax = 512
 /**
- * A longer name is encoded as base64url. Percent-escaping can triple its length, which would not
- * fit a key.
+ * A name of up to this many bytes is percent-escaped in a key. That can triple its length, so a
+ * longer name might not fit the key, and is encoded as base64url instead.
  */
 const escapedBytesMax = 200
 
@@ -26,8 +26,9 @@ export function mustBeUser(user: unknown): void {
 }
 
 /**
- * Escapes a user's name as a part of a key. The result has neither `:` nor `/`, at which the prefix
- * of an access grant ends.
+ * Escapes a user's name as a part of a key. An access grant covers the keys below a prefix, which
+ * ends at a `:` or a `/`. The result has neither character, so a grant for the user `ada` cannot
+ * cover the keys of a user named `ada:x`.
  */
 export function userInKey(user: string): string {
   mustBeUser(user)

@@ -3,10 +3,13 @@ import type { Connection } from '@libp2p/interface'
 import { optionalPart } from '../patches/private-parts.ts'
 import { optionalMemberParts } from '../patches/member-parts.ts'
 
-/** The fields of WebRTC's statistics that name the path in use. */
+/**
+ * The fields of WebRTC's statistics that name the path in use. That path is a pair of ICE
+ * candidates, one for each end. A candidate of the type `'relay'` is an address at a TURN server.
+ */
 interface PathStats {
   readonly selectedCandidatePairId?: string
-  /** Firefox marks the pair itself. */
+  /** Firefox sets this on the pair in use. Other browsers name it in `selectedCandidatePairId`. */
   readonly selected?: boolean
   readonly localCandidateId?: string
   readonly remoteCandidateId?: string

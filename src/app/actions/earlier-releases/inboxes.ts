@@ -6,12 +6,15 @@
 import { actionRecordMsMax } from '../../../dynamo/core/limits.ts'
 
 /**
- * Translates the stored field `held` of an action, which lists kinds of work such as `'file'`.
+ * Translates the field `held` of an action that release 0.4.0 has stored.
  *
- * Release 0.4.0 sent an action ahead of the device's earlier writes and of that work, and removed
- * the field once those were sent. So a server may have Ada's action "publish", while her recipe is
- * still on her phone. The action is blocked until her page writes the inbox again, because the
- * outbox sends that write behind the earlier work.
+ * An action may depend on its device's earlier writes, and on other work such as uploads. Release
+ * 0.4.0 sent the action first, with `held` as a sign that it must not run yet. The field lists the
+ * kinds of that other work, such as `'file'`. The device removed it once everything was sent.
+ *
+ * So a server may have Ada's held action "publish", while her recipe is still on her phone. The
+ * action is therefore blocked until her page writes the inbox again. Her outbox sends that write
+ * after the earlier work, so the recipe has arrived by then.
  */
 export function fromHeld(held: unknown): {
   readonly isBlocked?: true
@@ -23,10 +26,12 @@ export function fromHeld(held: unknown): {
 }
 
 /**
- * Returns the time after which an action in an inbox may have been run already, although no record
- * says so. Release 0.3.0 let the records of an action (its decision and its answer) expire while
- * the action was still in the inbox. Later releases do not, and they mark their inboxes, which
- * `isMarked` tells. `writtenMs` is when the inbox was written.
+ * Returns the time after which a missing record no longer proves that an action in this inbox has
+ * not run. `writtenMs` is when the inbox was written.
+ *
+ * The back ends record each action's decision and answer. Release 0.3.0 let those records expire
+ * while the action was still in the inbox. Later releases keep them, and a device of such a release
+ * ends its inbox with a version marker. `isMarked` is true if the inbox has that marker.
  */
 export function forgottenAfterMs(writtenMs: number, isMarked: boolean): number {
   return isMarked ? Infinity : writtenMs + actionRecordMsMax

@@ -8,7 +8,8 @@
  * calls would bypass the scanner.
  *
  * So the original plain calls are registered here. Before the server uses a call of `extended`, it
- * asks whether the matching plain call is still the original.
+ * asks whether the matching plain call is still the original. If it is not, the server does the
+ * work in a way that passes through the app's wrapper.
  */
 import type { FileStorage } from './file-storage.ts'
 

@@ -1,8 +1,11 @@
 /**
  * Runs `dynamesh/inspect` in each server (*edge*) of the demo. The page shows vector clocks, whose
- * entries are opaque ids. The inspector tells the page which of those ids are this server's, so
- * that it can show the server's name instead, and also reports the server's pending hinted
- * handoffs. The ids are saved in a file, because clocks still have those of earlier runs.
+ * entries are opaque ids. The inspector's `coordinators` map each such id to the peer that uses it,
+ * so that the page can show a server's name instead. The inspector also reports the server's
+ * pending hinted handoffs.
+ *
+ * A server may take a new id when it restarts, while clocks still have its earlier ones. So the map
+ * is saved in a file.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Peer } from '../../../store/api/peer.ts'

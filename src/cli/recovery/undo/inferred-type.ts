@@ -10,8 +10,9 @@ import { childOf, decodeStore } from '../../../store/crdt/dot-store.ts'
 import { appKindOf } from '../../data/entries/overwrite-guard.ts'
 
 /**
- * Returns the options of a collection that fits these values, or `undefined` unless all are entries
- * of one version. Only the app's `upgrade` can relate two versions.
+ * Returns the options of a collection that fits these values. Returns `undefined` if a value is not
+ * a collection's entry, or if the values have different schema versions: only the app's `upgrade`
+ * function can convert between those.
  */
 export function inferredOptions(
   values: readonly Uint8Array[]

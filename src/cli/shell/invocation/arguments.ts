@@ -36,7 +36,7 @@ export function usageError(message: string): StoreError {
 
 /** Parses the words after the command's name. */
 export function parseInvocation(command: Command, words: readonly string[]): Invocation {
-  // `-abc` counts as three.
+  // A word of short flags, such as `-abc`, counts as one word for each flag.
   const count = words.reduce((sum, word) => sum + (/^-[^-]/.test(word) ? word.length - 1 : 1), 0)
   if (count > wordsMax)
     throw usageError(
@@ -65,7 +65,8 @@ export function parseFlagText(flag: Flag, where: string, text: string): FlagValu
 
 /**
  * Refuses a name with characters that look like a mistake, such as quotes around it. A user who
- * means those characters writes `exactMark` before the name, and the mark is removed here.
+ * means those characters writes `dynamesh-exact:` (`exactMark`) before the name, and the mark is
+ * removed here.
  */
 function parseName(where: string, text: string): string {
   const stray = text.startsWith(exactMark) ? undefined : strayCharacters(text)
@@ -162,7 +163,8 @@ function parseDuration({ max = Infinity }: Flag, where: string, text: string): n
 
 /**
  * Quotes a word for an error message. A long word that is not a path or an address may be a
- * misplaced secret, and is not echoed, because a service's output is logged.
+ * misplaced secret, and is not echoed, because the message ends up in a log when the command runs
+ * as a system service.
  */
 function shown(word: string): string {
   if (word.includes('secret=')) return 'an invite link, which belongs in the file of --invite-file'

@@ -4,7 +4,7 @@
  * slow start is soon forgotten.
  */
 
-/** What was done at a time. */
+/** `done` is the total that had been moved by `atMs`, in the caller's unit: bytes or partitions. */
 interface Sample {
   readonly atMs: number
   readonly done: number

@@ -8,8 +8,10 @@ import type { Readings } from './spellings.ts'
 const charactersMax = 400
 
 /**
- * The groups are the sign, the whole part, the fraction and the exponent. The whole part is plain,
- * grouped by thousands, or grouped as in India, by two digits above the thousands: `12,34,567`.
+ * Builds the pattern of a number with the decimal separator `mark` and the thousands separator
+ * `group`. It captures the sign, the whole part, the fraction and the exponent. The whole part is
+ * plain, grouped by thousands, or grouped as in India, by two digits above the thousands:
+ * `12,34,567`.
  */
 const patternOf = (mark: string, group: string): RegExp =>
   new RegExp(
@@ -44,8 +46,8 @@ export function numberReadings(text: string): Readings<Decimal> {
 }
 
 /**
- * True for a number that has lost digits. A spreadsheet saves one of 12 digits or more as it shows
- * it: 4006381234567 as 4.00638E+12.
+ * True for a number that has lost digits. A spreadsheet shows a number of 12 digits or more in a
+ * rounded form, and also saves it in that form: 4006381234567 becomes 4.00638E+12.
  */
 export function lacksDigits(text: string): boolean {
   const [, fraction = '', exponent] = /^-?[1-9](?:[.,](\d+))?E\+(\d{2,3})$/.exec(text.trim()) ?? []

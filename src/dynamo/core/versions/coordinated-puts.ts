@@ -1,7 +1,7 @@
 /**
  * The checks that the coordinator of a put makes on causal contexts (vector clocks), called by
- * `dynamo/protocol/replica/replica-operation.ts`. The operations that callers need too are in
- * `puts.ts`.
+ * `dynamo/protocol/replica/replica-operation.ts`. `puts.ts` has the operations that the peer which
+ * issues a put needs as well.
  *
  * The coordinator gives each write a *dot*: its own actor id and that actor's next counter
  * (`dot.ts`). Contexts come from other peers, and may be forged. So it makes sure that no context

@@ -1,8 +1,8 @@
 /**
  * Lists the keys of many small ranges of the key index with a single scan, which also reads and
- * skips the rows between the ranges (a merge join). When a transfer goes on after a break, every
- * second key may be missing, and a scan for each would cost far more than the rows that are passed
- * over.
+ * skips the rows between the ranges (a merge join). When a transfer goes on after a break, the
+ * receiving peer (the *target*) may lack every second key, and a scan for each such key would cost
+ * far more than the rows that are passed over.
  *
  * `sender.ts` is the caller. Its ranges are the parts of the key index in which a Merkle exchange
  * has found that the target differs.
@@ -14,7 +14,10 @@ import type { Task } from '../machine/task.ts'
 import { indexedKeys, type IndexRange } from '../partition/index-rows.ts'
 import type { Missing } from './delivery.ts'
 
-/** Index rows of copies that a target lacks, or holds in another version. */
+/**
+ * A range of index rows whose copies the target needs. `isVersion` is true if the target holds them
+ * in another version, and false if it lacks them.
+ */
 export type MissingRange = IndexRange & Pick<Missing, 'isVersion'>
 
 /**
@@ -26,6 +29,7 @@ export function* listDensely(io: Io, ranges: MissingRange[]): Task<readonly Miss
   if (first === undefined) return []
   const rows = yield* io.scan({ prefix: first.prefix, after: first.after, limit: indexPageRows })
   if (rows === undefined) return undefined
+  // This is `undefined` if the page is not full, which means that no rows follow it.
   const pageEnd = rows[indexPageRows - 1]?.key
   const found: Missing[] = []
   let reached: Uint8Array | undefined = first.after

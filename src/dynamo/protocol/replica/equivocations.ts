@@ -33,7 +33,8 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
 
   /**
    * Compares a received record, `incoming`, with the `copy` into which it is about to be merged. It
-   * only reports, and does not stop the merge.
+   * only reports, and does not stop the merge. `peer` has sent the record. `as` is `'own'` if it
+   * was sent as that peer's own new write, rather than passed on for another peer.
    */
   check({ peer, as }: Source, key: Uint8Array, copy: StoredRecord, incoming: StoredRecord): void {
     const rivals = rivalsOf(copy, incoming)[0]
@@ -56,6 +57,7 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
     const evidence =
       `The dot ${formatDot(held.dot)} has two values: ` +
       `that of request ${held.request}${claimed}, and that of request ${received.request}.`
+    // The peer is accused only if it sent both values as its own writes, in two different requests.
     if (as === 'own' && firstSender === peer && held.request !== received.request)
       witness.accuse('equivocation', peer, evidence, key)
     else

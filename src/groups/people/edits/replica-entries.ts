@@ -1,8 +1,8 @@
 /**
  * Reads all that a peer stores of a group's entries, by parsing the peer's own export. Unlike
- * `get`, the export has each value's version, the writes that are still in the outbox, and the
- * *graves*: the small rows that remain of garbage-collected deletes. A grave has no key, so an
- * entry is named by its *place*, the hash of its key.
+ * `get`, the export has each entry's whole record with its vector clock, the writes that are still
+ * in the outbox, and the *graves*: the small rows that remain of garbage-collected deletes. A grave
+ * has no key, so an entry is named by its *place*, the hash of its key.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -51,9 +51,10 @@ export async function replicaEntries(
   const add = (place: string, key: Uint8Array | undefined, record: StoredRecord): void => {
     if (!isWanted(place)) return
     const before = found.get(place)
-    // The export may have a key more than once, as when a large record is split into parts.
-    // `lengthened` lifts the usual limit on a context's actors where the merge would otherwise
-    // forget one.
+    // The export may have a key more than once, as when a large record is split into parts, so the
+    // records are merged. A context normally holds a limited number of actors, and a merge forgets
+    // those beyond the limit. Where that would happen, `lengthened` gives the context a higher
+    // limit.
     const merged = before ? mergeRecords(lengthened(before.record, record.context), record) : record
     found.set(place, { key: key ?? before?.key, record: withValuesOf(before?.record, merged) })
   }
@@ -65,8 +66,8 @@ export async function replicaEntries(
 }
 
 /**
- * The last part of a split record lists its siblings without their values. This takes the values
- * from the `earlier` parts.
+ * Returns `record` with the values of its siblings. The last part of a split record only lists its
+ * siblings, whose values came in the `earlier` parts. They are matched by request id.
  */
 function withValuesOf(earlier: WholeRecord | undefined, record: StoredRecord): WholeRecord {
   if (isWhole(record)) return record

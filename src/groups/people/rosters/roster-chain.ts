@@ -1,11 +1,15 @@
 /**
  * Finds a group's newest *roster*, the owner's signed announcement of its current invite link
- * (`../formats/roster.ts`), without moving the device.
+ * (`../formats/roster.ts`), without moving the device to that link.
  *
- * A member unseals each new link and moves to it (`roster-sync.ts`). Cy, who was removed, gets no
+ * A member decrypts each new link and moves to it (`roster-sync.ts`). Cy, who was removed, gets no
  * link, but may still need the newest roster: to check an invitation back into the group, for
- * example. Each roster names the key that signs the next one, and the relays that store it. So this
- * file walks that chain of signatures, starting from the owner whom her last link names.
+ * example.
+ *
+ * Rosters are stored at relays, in a *register* that belongs to the key which signs them. Each
+ * roster names the key that signs the next one, and the relays that store it. Cy's last link names
+ * such a key too, in `invite.roster`. So this file starts at that key's register, and follows the
+ * chain from one roster to the next.
  */
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { fromAnyRelay } from '../formats/register.ts'
@@ -29,6 +33,7 @@ export async function newestRoster(
     const signer = newest?.roster.owner ?? group.invite.roster
     if (signer === undefined) break
     const { relays } = newest?.roster ?? group.invite
+    // `read([])` says that this device has seen nothing of the register yet.
     const readings = await fromAnyRelay(
       host.environment,
       rosterRegisters(host, group, { signer, relays }).map(register => register.read([]))
@@ -44,8 +49,9 @@ export async function newestRoster(
 }
 
 /**
- * Returns the latest of the rosters that replace a link, which is the one with the longest history.
- * Later additions to that roster, its *amendments*, are merged in.
+ * Returns the latest of the rosters that replace `link`. Each roster lists the group's earlier
+ * links in `replaces`, so the latest has the longest list. Later additions to that roster, its
+ * *amendments*, are merged in.
  */
 export function latestAfter(link: string, rosters: readonly Roster[]): Roster | undefined {
   const [latest] = rosters

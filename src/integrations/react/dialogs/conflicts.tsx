@@ -12,8 +12,8 @@ type BannerProps<Value> = Omit<ConflictReviewProps<Value>, 'nameOf' | 'isReadOnl
 }
 
 /**
- * `ConflictReview` for a collection of a group, with the names of its people and the provider's
- * words. A viewer sees the values, and gets no buttons.
+ * `ConflictReview` for a collection of a group, which names the person who wrote each value. Its
+ * texts are the `words` of the dialogs' provider. A viewer sees the values, and gets no buttons.
  *
  * @example const banner = <ConflictsBanner group={group} collection={peer.collection('settings', { of: text() })} />
  */

@@ -10,7 +10,7 @@ import type { ServerBackup } from '../backup/server-backup.ts'
 import type { BulkHints } from './many-keys.ts'
 import type { RingTools } from './ring-tools.ts'
 
-/** What the endpoint needs of a peer. */
+/** The calls that a peer must have to be served on the control socket. */
 export type ControlledPeer = Pick<
   Peer,
   | 'get'

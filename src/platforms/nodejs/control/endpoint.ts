@@ -1,10 +1,12 @@
 /**
  * Finds the *control socket* of a data folder, by which commands reach its running peer.
  *
- * The socket lies in the folder itself, and only its owner can open it. So whoever may read the
- * data may use the peer, and nobody else. Windows has a named pipe instead. If the path is too long
- * for a socket, or the file system takes none, as a Windows drive in WSL, the socket lies in the
- * temporary folder, and `control.path` points to it.
+ * The socket lies in the folder itself, and only the system user who owns the socket can open it.
+ * So whoever may read the data may use the peer, and nobody else. Windows has a named pipe instead.
+ *
+ * The folder's path may be too long for a socket, or its file system may not support sockets, like
+ * a Windows drive in WSL. The socket then lies in the system's temporary folder, and the file
+ * `control.path` in the data folder has its path.
  */
 import { createHash } from 'node:crypto'
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -25,8 +27,9 @@ export interface ControlEndpoint {
 }
 
 /**
- * Prepares the endpoint of `folder`, which the caller must have locked: what a dead process left
- * there is removed.
+ * Prepares the endpoint of `folder`. The caller must have locked the folder, because any socket
+ * that is there is taken for a dead process's, and removed. `takesSockets` is false if listening in
+ * the folder has failed, so that the socket must lie elsewhere.
  */
 export async function claimEndpoint(folder: string, takesSockets = true): Promise<ControlEndpoint> {
   if (process.platform === 'win32') return { path: pipeName(folder), release: async () => {} }

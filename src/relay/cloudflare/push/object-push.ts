@@ -6,8 +6,9 @@ import { PushServer, type PushDependencies } from '../../push/push-server.ts'
 import type { ObjectStorage } from '../runtime/types.ts'
 
 /**
- * Retries wait only briefly. A timer keeps the object awake, which is billed, and Cloudflare evicts
- * an idle object after 70 seconds.
+ * A failed push is dropped if its next attempt would have to wait longer than this. The push waits
+ * in memory, and a long wait is both costly and unsafe there: the object is billed while a timer
+ * runs, and Cloudflare may evict an object that has been idle for 70 seconds.
  */
 const waitMsMax = 30_000
 

@@ -18,8 +18,8 @@ import type { PeerEventEmitter } from './peer-events.ts'
 import type { Protocol } from './protocol.ts'
 
 /**
- * A peer on an open storage. A peer that loses its storage begins a new run when it has reopened
- * it.
+ * A peer while its storage is open. If the storage is lost, the peer opens it again, and that
+ * begins a new run.
  */
 export interface Run {
   readonly platform: Platform
@@ -33,8 +33,9 @@ export interface Run {
   readonly storage: Storage
   readonly network: JoiningNetwork
   /**
-   * The protocol's own state. Only `engine/`, `cluster/`, `operations/`, `mailbox/`,
-   * `local/unsent.ts` and `disk/earlier-releases/client-hints.ts` read it; all others ask `protocol`.
+   * The protocol's state machine. Only `engine/`, `cluster/`, `operations/`, `mailbox/`,
+   * `local/unsent.ts` and `disk/earlier-releases/client-hints.ts` read it directly. All other code
+   * goes through the facade `protocol` below, so that the state machine can change without it.
    */
   readonly ringPeer: RingPeer
   readonly protocol: Protocol
@@ -46,7 +47,10 @@ export interface Run {
    * peers' tickets.
    */
   readonly tickets: TicketHolder | undefined
-  /** True while the storage's data moves to a new invite link (`../disk/frozen-mark.ts`). */
+  /**
+   * True while the group's data is moved out of this storage, because the group has a new invite
+   * link. The move would miss any write made meanwhile (`../disk/frozen-mark.ts`).
+   */
   readonly isFrozen: boolean
   /** Authenticates the contexts that callers get, so that a caller cannot forge one. */
   readonly seal: ContextSeal

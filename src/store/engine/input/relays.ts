@@ -9,14 +9,15 @@ import { isGeneratedSecret } from './secret.ts'
 export function relaysOption(reader: OptionReader, secrets: readonly string[]): readonly string[] {
   const given = reader.get('relays')
   const relays = typeof given === 'string' ? [given] : reader.texts('relays', [], relaysMax)
-  // The URL is not quoted: it may be an invite link, with its secret.
+  // The error does not repeat the URL, which may be an invite link with its secret.
   if (!relays.every(isRelayUrl))
     reader.problem(
       'ERR_OPTIONS',
       'relays takes URLs like https://relay.example, without a user, query or fragment'
     )
   // Members meet at a relay under a topic that is derived from the secret. So the relay can test
-  // guesses of the secret as fast as it likes, and only a random secret is safe.
+  // guesses of the secret as fast as it likes, and only a random secret is safe. A read-only link's
+  // secret passes too, because it consists of an id and a key that no person has chosen.
   const areRandom = secrets.length > 0 && secrets.every(isGeneratedSecret)
   if (relays.length > 0 && !areRandom && !isReadOnlySecret(secrets[0]))
     reader.problem('ERR_SECRET_REQUIRED', 'relays need a secret that createSecret() has made')
@@ -24,8 +25,8 @@ export function relaysOption(reader: OptionReader, secrets: readonly string[]): 
 }
 
 /**
- * A URL may take half of the longest address. The other half is left for the peer ids that follow
- * it.
+ * A peer's address at a relay is the relay's URL followed by peer ids, and must fit into
+ * `addressBytesMax`. So the URL may take only half of that.
  */
 function isRelayUrl(text: string): boolean {
   return (

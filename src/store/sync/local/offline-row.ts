@@ -10,7 +10,7 @@ import { firstIntact } from '../../engine/disk/intact-rows.ts'
 
 const rowKey = metaKey('offline-lists')
 
-/** A damaged row names no list. */
+/** Resolves to an empty array if the row is missing or damaged. */
 export async function readOfflineLists(storage: Storage): Promise<readonly Uint8Array[]> {
   const row = await firstIntact(storage, [rowKey])
   const lines = (row && decodeUtf8(row))?.split('\n') ?? []

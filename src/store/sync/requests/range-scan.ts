@@ -51,8 +51,9 @@ export class RangeScan {
   }
 
   /**
-   * Records who has given an answer that the page relies on. `from` is `'owners'`, or `'kept'` for
-   * this device's own copy, which may be stale.
+   * Records who has given an answer that the page relies on. Here `from` is the answer's source,
+   * and not a bound of the range: `'owners'`, or `'kept'` for this device's own copy, which may be
+   * stale.
    */
   addSource(from: Reading['from'], replied: readonly string[]): void {
     this.#replied = this.#replied?.filter(peer => replied.includes(peer)) ?? replied
@@ -76,13 +77,19 @@ export class RangeScan {
     if (this.items.length >= limit || this.#valueBytes >= bytesMax) this.state = 'full'
   }
 
-  /** `next` is where the following page begins, or `undefined` at the end of the range. */
+  /**
+   * `next` is where the following page begins, or `undefined` at the end of the range. The page
+   * says `isWhole`, because by the invariant above it skips no item.
+   */
   page({ r, n }: Pick<Reading, 'r' | 'n'>, next: Uint8Array | undefined): RangeReading {
     const replied = this.#replied ?? []
     return { status: 'ok', from: this.#from, items: this.items, next, isWhole: true, replied, r, n }
   }
 
-  /** Ends a `partial` scan early. The following page begins with the remaining keys. */
+  /**
+   * Ends a `partial` scan early. The following page begins with the remaining keys, so its cursor
+   * is the bound that `advance` has moved: `from`, or `before` in a reverse scan.
+   */
   partialPage(quorum: Pick<Reading, 'r' | 'n'>): RangeReading {
     const { from, before } = this.remaining
     return this.page(quorum, itemOf((this.#range.reverse ? before : from) as Uint8Array).slice())
