@@ -17,7 +17,7 @@ import {
   textOf
 } from './storage-tools.ts'
 
-/** Reads, writes, batches and what becomes of the bytes. */
+/** Tests reads, writes and batches, and that a storage shares no byte arrays with its callers. */
 export function readingAndWriting(check: RegisterCase): void {
   check('an absent key reads as undefined', async storage => {
     expectSame(await readOne(storage, 'nothing'), undefined, 'an absent row')
@@ -113,8 +113,8 @@ export function readingAndWriting(check: RegisterCase): void {
   check(
     'bytes are plain Uint8Arrays on the way out, and any kind of them on the way in',
     async storage => {
-      // A Node.js Buffer is a Uint8Array whose slice() does not copy: it must neither leak out nor
-      // be trusted to be a copy.
+      // `Sliced` imitates a Node.js Buffer, which is a Uint8Array whose slice() does not copy. A
+      // storage must not rely on slice() to copy its input, and must not return such a subclass.
       class Sliced extends Uint8Array<ArrayBuffer> {
         override slice(start?: number, end?: number): Sliced {
           return this.subarray(start, end)

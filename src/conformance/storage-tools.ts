@@ -37,7 +37,10 @@ export async function readOne(storage: Storage, key: string): Promise<string | u
   return textOf(value)
 }
 
-/** Rows of a scan as `key=value`; `rows` also collects what came before an error. */
+/**
+ * Returns the rows of a scan as `key=value`. A test that expects the scan to throw can pass its own
+ * array as `rows`, and finds in it the rows that came before the error.
+ */
 export async function collect(
   storage: Storage,
   range: ScanRange,
@@ -47,7 +50,10 @@ export async function collect(
   return rows.map(row => `${textOf(row.key)}=${textOf(row.value)}`)
 }
 
-/** Writes, deletes, scans and restarts at random, and compares with a map after every few steps. */
+/**
+ * Writes, deletes, scans and restarts at random, and compares the storage with a map after every
+ * few steps. `place` is the location of the storage `opened`, at which a restart opens it again.
+ */
 export async function checkAgainstModel(
   opened: Storage,
   place: StorageUnderTest,

@@ -27,7 +27,7 @@ export { descends } from '../dynamo/core/versions/order.ts'
 export { maximalSiblings } from '../dynamo/core/versions/record.ts'
 /** One of the concurrent values of a key. */
 export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>
-/** Everything known about a key. Never changed in place. */
+/** What a replica stores for a key: its causal context and its siblings. A record is immutable. */
 export type StoredRecord<Value extends records.ValueSize = Uint8Array> = records.StoredRecord<Value>
 
 export {

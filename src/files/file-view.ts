@@ -1,8 +1,10 @@
 /**
  * Implements `files.live`: a value that a page subscribes to, with the file's bytes or the reason
  * why they are missing. It calls `get` again, with backoff, while the file is not uploaded yet or
- * the network is away. It also loads again when the file is deleted, and at a sign-out
- * (`forgotten`).
+ * the network is away.
+ *
+ * A page must stop showing a file that was deleted, and all files after a sign-out, which aborts
+ * `forgotten`. So both events call `get` again, and its error replaces the bytes.
  */
 import type { StoreError } from '../dynamo/core/errors.ts'
 import { live, type Live } from '../store/support/live.ts'

@@ -17,8 +17,9 @@ export function createInvite(options: InviteOptions): Invite {
 }
 
 /**
- * An invite with a new secret, which `supersedes` the given one and the seven before that. It reveals
- * none of their secrets. The call moves no data: each device does that with `moveGroup`.
+ * Returns an invite with a new secret, to replace the given one. The new invite has hashes of the
+ * last eight invites of the group, so `supersedes` recognises it as the successor of each. It
+ * reveals none of their secrets. The call moves no data: each device does that with `moveGroup`.
  *
  * @throws `ERR_READ_ONLY` for a read-only invite
  * @example const next = replaceInvite(createInvite({ relays: 'https://relay.example' }))

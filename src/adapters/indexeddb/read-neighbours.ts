@@ -22,8 +22,9 @@ const neighboursMin = 32
 const records = 4
 /**
  * A chunk is *sparse* if it answers fewer than `neighboursMin` keys. After this many, the keys
- * count as spread wide, and the rest are read one by one. One sparse chunk shows nothing, because a
- * chunk ends early if it begins in a cached page.
+ * count as spread wide, and the rest are read one by one. A single sparse chunk does not prove
+ * that. A chunk that begins in pages which are cached in memory ends with those pages, and so may
+ * be short even if the keys lie side by side.
  */
 const sparseChunksMax = 2
 
@@ -52,8 +53,9 @@ export async function readNeighbours(
         records,
         rowsMax: scanPageRows
       })
-      // The chunk covers all keys up to `reached`, or the whole range if it has no rest. A covered
-      // key for which the chunk has no row is absent.
+      // `chunk.rest` is the part of the range that is still unread. The chunk has thus read up to
+      // the key `reached`, or to the end if there is no `rest`. A key in the part that was read has
+      // no stored row unless the chunk has one for it.
       const reached = chunk.rest?.after && toMapKey(chunk.rest.after)
       const answered = run.filter(text => reached === undefined || text <= reached)
       for (const text of answered) found.set(text, undefined)

@@ -17,9 +17,12 @@ export function resultOf<Result>(request: IDBRequest<Result>): Promise<Result> {
 }
 
 /**
- * Runs `ask` in a read transaction. `ask` must make all its requests before its first await,
- * because the transaction is committed at once. Otherwise the transaction would stay open while
- * this tab hangs, and would block another tab that takes the storage over.
+ * Runs `ask` in a read transaction, and commits that at once. A transaction that was left to commit
+ * by itself would stay open if this tab hung, and would block another tab that takes the storage
+ * over.
+ *
+ * A committed transaction takes no further requests, so `ask` must make all of them before its
+ * first await.
  */
 export function reading<Result>(
   connection: IDBDatabase,

@@ -5,7 +5,8 @@
  *
  * The number is kept in sessionStorage, which lives as long as the tab. It is only a hint, and does
  * not prove that the tab owns the database. If Ada duplicates her tab, the browser copies
- * sessionStorage, and both tabs remember the same number.
+ * sessionStorage, and both tabs remember the same number. A lock decides which of them gets that
+ * database, and the other takes a free one.
  *
  * Where the browser denies sessionStorage, the tab works all the same, and after a reload it takes
  * whichever database is free.
@@ -47,6 +48,7 @@ export class TabMemory {
    */
   hold(name: string, number: number, numberMax: number): void {
     const before = this.recall(name, numberMax)
+    // Keep the remembered number only if this page still has that database open.
     if (before === undefined || !this.#held.has(heldKey(name, before))) this.#remember(name, number)
     this.#held.add(heldKey(name, number))
   }

@@ -7,8 +7,8 @@ import type { IceServer, Obstacle } from '../../dynamo/ports/network.ts'
 const gatherTimeoutMs = 5_000
 
 /**
- * The result always lists the servers, even if there are none. Otherwise libp2p would ask the STUN
- * servers of four companies.
+ * The result has `iceServers` even if that list is empty. If the field were missing, libp2p would
+ * use its defaults, which are the STUN servers of four companies.
  */
 export function rtcConfiguration(servers: readonly IceServer[]): RTCConfiguration {
   return { iceServers: servers.map(server => ({ ...server, urls: [server.urls].flat() })) }
@@ -37,8 +37,9 @@ export async function iceObstacle(
 }
 
 /**
- * `types` are those of the gathered candidates: `srflx` needs an answer over UDP, `relay` an
- * allocation at a TURN server.
+ * Explains a failed connection by the `types` of the candidates that this device could gather. A
+ * `srflx` candidate proves that a STUN server has answered, so UDP works. A `relay` candidate
+ * proves that a TURN server has accepted this device.
  */
 export function diagnoseCandidates(
   servers: readonly IceServer[],

@@ -1,16 +1,19 @@
 /**
  * A row as it lies on a disk: CRC-32C over key and value in four bytes, then the value.
  *
- * Disks, memory and file systems flip bits, and the engines underneath do not look for it on every
- * read. A CRC finds every single flipped bit and every burst of up to 32 bits, so a damaged row is
- * noticed and fetched again from another replica instead of being handed out. It is no protection
- * against somebody who changes a row on purpose. (CRC-32C: Castagnoli et al. 1993.)
+ * Disks, memory and file systems flip bits, and the databases underneath do not check for such
+ * damage on every read. A CRC finds every single flipped bit and every burst of up to 32 bits, so a
+ * damaged row is noticed and fetched again from another replica instead of being handed out. It is
+ * no protection against somebody who changes a row on purpose. (CRC-32C: Castagnoli et al. 1993.)
  */
 import { rawCrc } from '../../dynamo/core/bytes/crc32.ts'
 
 export const CHECKSUM_BYTES = 4
 
-/** Raw CRC-32C. The caller applies the initial and final complement. */
+/**
+ * CRC-32C without its usual inversion of all bits at the start and at the end. The caller does
+ * both, and so can continue one checksum over several byte strings, as `checksumOf` does.
+ */
 export const crc32c: (bytes: Uint8Array, initial: number) => number = rawCrc(0x82f63b78)
 
 /** The value of a stored row as a view of it, or `undefined` when the row is damaged. */

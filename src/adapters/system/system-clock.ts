@@ -2,8 +2,8 @@
  * The machine's own clocks and timers, in Node.js and in browsers.
  *
  * Timers may be late (or a millisecond early, where the platform counts in whole ones). A browser
- * delays those of a hidden page to once a second and later once a minute: a peer in a tab uses
- * `workerClock` instead.
+ * runs the timers of a hidden page only once a second, and after a while only once a minute. So a
+ * peer in a tab uses `workerClock` instead.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 

@@ -22,9 +22,9 @@ export function actionGrants(user: string, peerId: string): readonly TicketGrant
 }
 
 /**
- * Returns the actions of the user that the peer's ticket has `actionGrants` for. Each call with the
- * same arguments returns the same object. Its type argument is the type of the back end's
- * definitions.
+ * Returns the object through which this device sends actions as `user`. The peer's ticket must
+ * include the `actionGrants` of that user. Each call with the same arguments returns the same
+ * object. For typed actions, pass the type of the back end's definitions as `Definitions`.
  *
  * @example await actionsOf(peer, 'ada').send('approve', { id: 'taxi' })
  */

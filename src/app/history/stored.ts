@@ -1,6 +1,10 @@
 /**
- * The storage layout of an entry's history, its audit log. A record describes one change, or a
- * *burst* of keystrokes that were coalesced (`typing.ts`).
+ * The storage layout of an entry's history, its audit log. The history consists of *records*, which
+ * are themselves entries of a separate collection. A record describes one change, or a *burst* of
+ * keystrokes that were coalesced (`typing.ts`).
+ *
+ * Each change has a *sort key*, a text that begins with the change's hybrid time, and so orders the
+ * changes of one entry.
  */
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -24,8 +28,12 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
 }
 
 /**
- * Opens the list that holds the history records of a list's entries. Subscopes share the list of
- * their team or user, so that the key of a record fits, however long the names that a page chooses.
+ * Opens the list that holds the history records for the entries of `list`. There is one such list
+ * for each collection and first scope, which is a team or a user. So `tasks.in('home')` and
+ * `tasks.in('home').in('garden')` share one.
+ *
+ * Further scopes are left out of the list's name because a page chooses their names. With very long
+ * ones, the key of a record could exceed the size limit of keys.
  */
 export function historyRecordsOf(peer: Peer, list: string): CodecCollection<HistoryRecord> {
   // The collection's name, and its first scope if that has up to 64 characters. `\:` is a colon
@@ -33,6 +41,8 @@ export function historyRecordsOf(peer: Peer, list: string): CodecCollection<Hist
   const [, name = '', scope] = /^([^:/]*)(?::((?:\\:|[^:/\\]){1,64})(?=[:/]|$))?/u.exec(list) ?? []
   const all = peer.collection<HistoryRecord>(historyOfName(name), {
     codec: json<unknown>() as Codec<HistoryRecord>,
+    // Of concurrent versions of one record, the one with the latest change wins. `checkMerge` is a
+    // development check that the order of the versions does not matter to the result.
     merge: records => records.reduce((one, other) => (other.last[0] > one.last[0] ? other : one)),
     checkMerge: false
   })
@@ -40,8 +50,9 @@ export function historyRecordsOf(peer: Peer, list: string): CodecCollection<Hist
 }
 
 /**
- * Returns the range of ids that an entry's records have. The id of a record is `from`, and then the
- * sort key of its first change.
+ * Returns the range of ids in which the records of the entry `id` lie. Each of their ids begins
+ * with a hash of `list` and `id`, a colon, and the sort key of the record's first change. The range
+ * ends at `;`, which is the character after the colon.
  */
 export function boundsOf(list: string, id: string): { readonly from: string; readonly to: string } {
   const hash = hashOf(JSON.stringify([list, id]))

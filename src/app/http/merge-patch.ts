@@ -1,6 +1,7 @@
 /**
- * JSON Merge Patch (RFC 7386): an object changes the members that it names, `null` removes one, and
- * anything else replaces the whole.
+ * JSON Merge Patch (RFC 7386). A patch that is an object changes the properties (*members*) that it
+ * names, and removes those that it sets to `null`. Any other patch, such as an array, replaces the
+ * whole value.
  */
 import type { DataType } from '../../store/api/data-types.ts'
 

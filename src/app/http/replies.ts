@@ -24,7 +24,10 @@ export interface Reply {
 export interface Delivery {
   readonly request: Request
   readonly clientTimeoutMs: number
-  /** Called when nothing of the answer is held here any more. */
+  /**
+   * Called once this file no longer holds the body, because it was handed over whole, or its stream
+   * has ended or failed.
+   */
   readonly end: () => void
 }
 
@@ -94,13 +97,20 @@ function onePart(bytes: Uint8Array): BodySource {
   return () => ({ next: async () => left.pop() })
 }
 
+/**
+ * Streams the parts of `source`. The client must ask for each next chunk within `clientTimeoutMs`,
+ * or the stream fails.
+ */
 function streamOf(
   source: BodySource,
   { request, clientTimeoutMs, end }: Delivery
 ): ReadableStream<Uint8Array> {
   const ended = new AbortController()
   let parts: ReturnType<BodySource> | undefined = source(ended.signal)
-  /** What is left of a long part. It is sent in chunks, so that a slow reader is seen to read. */
+  /**
+   * What is left of a long part. Such a part is sent in chunks, each of which restarts the timer.
+   * As one chunk, it could make a slow client time out although that client is reading.
+   */
   let rest: Uint8Array | undefined
   let timer: ReturnType<typeof setTimeout> | undefined
   const finish = (): void => {

@@ -6,13 +6,20 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { removalMark } from './removal-keys.ts'
 import { reservedKeys, reservedNameOf } from './reserved-keys.ts'
 
-/** These say who is in which team, and who is erased. Only back ends write them. */
+/**
+ * The prefixes of the names that say who is in which team, and which users have had their data
+ * erased. Only back ends write them.
+ */
 const prefixes = [
   `${reservedKeys.membersOfTeam}:`,
   `${reservedKeys.teamsOfUser}:`,
   reservedKeys.teamState,
   reservedKeys.erasedUsers
 ]
+/**
+ * The lists that count by their exact name: all teams, the deleted teams whose data is still being
+ * erased, an operator's orders about users, and the back ends' answers to those orders.
+ */
 const lists: readonly string[] = [
   reservedKeys.allTeams,
   reservedKeys.erasingTeams,

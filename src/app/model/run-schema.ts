@@ -7,7 +7,10 @@ import { issuesOf } from '../../store/crdt/schema.ts'
 export const asynchronousSchema =
   'schema is asynchronous, and writes are checked without waiting. Make such a check in an action'
 
-/** Throws `ERR_OPTIONS` if the value reaches an asynchronous refinement. */
+/**
+ * Returns what is wrong with `value`. Throws `ERR_OPTIONS` if checking this value runs an
+ * asynchronous refinement, which is a custom check in the schema that returns a promise.
+ */
 export function issuesIn(schema: StandardSchemaV1, value: unknown): readonly Issue[] {
   return [
     ...issuesOf(schema, value, () => errorBehindPromise(schema, value)),

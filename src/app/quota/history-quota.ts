@@ -1,9 +1,12 @@
 /**
- * The quota for the history (audit log) of an *account*, which is a team or a user. It is as large
- * as the account's own quota, and is counted separately. Each delete of an entry adds a history
- * record, which no user can delete. So with one quota for both, a delete would free no space.
+ * The quota for the history (audit log) of an *account*, which is a team or a user. The history may
+ * grow as large as the account's quota for data, but its bytes are counted separately. The reason
+ * is that each delete of an entry adds a history record, which no user can delete. If data and
+ * history shared one quota, Ada could not get back under it by deleting entries.
  *
- * A full history refuses no write. Its new records lack their values, and the log warns of that.
+ * Writes still succeed when the history is full. Their records (*lines*, for users) then say that
+ * an entry has changed, but leave out its old and new values. The server's logger warns the
+ * operator when a history is nearly full, and when it is full.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { hooksOf } from '../../store/extension/hooks.ts'

@@ -101,6 +101,10 @@ export const demoCommand: Command = {
   }
 }
 
+/**
+ * Prints that the demo is ready, and opens the browser if asked to. The demo keeps running if the
+ * printing fails.
+ */
 async function announce(
   demo: Demo,
   folder: string,
@@ -118,6 +122,10 @@ async function announce(
   if (!isOpen) terminal.note(`the browser could not be opened; go to ${demo.url}`)
 }
 
+/**
+ * The output for `--json`. `demo.edges` are the demo's servers, each with the `plan` by which its
+ * process is started.
+ */
 function readyJson(demo: Demo, folder: string): string {
   const peers = demo.edges.map(({ plan, pid, addresses }) => ({
     name: plan.name,

@@ -22,7 +22,8 @@ export async function accountAmong(
   const names = lists
     .filter(isOfAccounts)
     .flatMap(list => /:([\w-]+):user:by:email$/.exec(list)?.[1] ?? [])
-  // The names are sorted, so in reverse the accounts `main` come before `development`.
+  // The first match wins. `lists` is sorted by name, so going backwards searches `main`, the
+  // default set, before `development`.
   for (const name of names.toReversed()) {
     const account = await findAccount(await accountsStore(access, name), typed)
     if (account !== undefined) return account

@@ -2,8 +2,9 @@
  * Bearer-token authentication for the routes of `dynamesh browse`.
  *
  * Other users of this machine can reach a port on loopback too. So each request must have the
- * token, which is made for one run of the command. The page finds it in the fragment of its URL,
- * which browsers do not send. It is a header and no cookie, so no other site can have it sent.
+ * token, which is made for one run of the command. The page finds the token in the fragment of its
+ * URL, which browsers do not send to a server. It passes the token in the `Authorization` header. A
+ * cookie would not do, because a browser could attach that to requests which another site makes.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'

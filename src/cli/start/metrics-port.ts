@@ -26,7 +26,9 @@ export async function openMetricsPort(
   const name = host.includes(':') ? `[${host}]` : host
   const answer = async ({ method, url = '', headers }: IncomingMessage): Promise<Answer> => {
     const [path = ''] = url.split('?')
-    // A web page could reach a loopback port under a name of its own (DNS rebinding).
+    // An attacker's web page can point its own domain name at 127.0.0.1, and then read this port
+    // (DNS rebinding). Its requests have that domain in `Host`, so a loopback port refuses every
+    // `Host` that is not loopback.
     if (LOOPBACK.test(name) && !LOOPBACK.test(headers.host ?? name))
       return [403, 'Ask for localhost, or start with --metrics-host.\n']
     if (method !== 'GET' && method !== 'HEAD') return [405, 'Only GET is served.\n']
@@ -43,7 +45,8 @@ export async function openMetricsPort(
     }
   )
   server.maxConnections = connectionsMax
-  // Pipelined requests would each cost a scrape.
+  // A connection gets one answer. Otherwise a client could pipeline many requests on it, and the
+  // metrics would be collected for each.
   server.maxRequestsPerSocket = 1
   server.timeout = requestTimeoutMs
   await once(server.listen(port, host), 'listening').catch((error: unknown) => {

@@ -1,8 +1,8 @@
 /**
  * A leaky-bucket rate limiter, used for the quotas of clients among other things. A caller asks
  * `waitMs` whether it may go on, and then charges what it has used with `use`. Each use fills the
- * bucket, which drains at the allowed rate and holds two seconds' worth. One use may overfill it,
- * so no request is too large to pass.
+ * bucket, which drains at the allowed rate and holds two seconds' worth. A single use is allowed to
+ * overfill the bucket, so no request is too large to pass.
  *
  * The limiter has hysteresis: once the bucket is full, it refuses everything until a second's worth
  * is free again. At 100 requests a second, Ada is stopped at a level of 200, and may go on at 100.

@@ -36,7 +36,8 @@ export function fitted(title: string, body: string): Pick<NoticeContent, 'title'
 }
 
 /**
- * Encrypts a notice. The result is base64url, since a browser's developer tools can push only text.
+ * Encrypts a notice. The result is base64url and not bytes, so that a developer can push it by hand
+ * from a browser's developer tools, which take only text.
  */
 export async function sealNotice(
   key: Uint8Array,

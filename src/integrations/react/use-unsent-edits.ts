@@ -58,7 +58,8 @@ export function valueOfEdit<Value>(
   const { list, item, value, text, wallTimeMs } = edit
   if (list !== collection.list || item === undefined || value === undefined) return undefined
   // A collection decodes *siblings*, the concurrent values of an entry, so the edit is dressed as
-  // one. These fields only order several siblings, and can stay blank.
+  // one. The fields in `unordered` serve only to order several siblings, so they can stay blank for
+  // a single one.
   const unordered = { writer: undefined, writerReplica: '', hybridTime: 0, requestId: '', dot: '' }
   const sibling = { ...unordered, value, text, wallTimeMs, expiresAt: undefined }
   return collection.decode(item, [sibling]).value

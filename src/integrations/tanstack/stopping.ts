@@ -1,7 +1,8 @@
 /**
- * Flushes the outbox before the peer stops. A transaction of TanStack DB can settle before a server
- * has it (`options.ts`). A script that awaits its transactions and stops would lose those rows, so
- * the stop sends them first.
+ * Flushes the outbox before the peer stops. A TanStack DB collection, or *table*, writes through
+ * the outbox, so its transaction can resolve while the rows are only on this device (`options.ts`).
+ * If a script awaited its transactions and then stopped the peer at once, those rows would not
+ * reach a server. So the stop waits for them to be sent.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'
@@ -17,6 +18,7 @@ export function sendBeforeStop(peer: Peer): void {
   if (hookedPeers.has(peer)) return
   hookedPeers.add(peer)
   addBeforeStopHook(peer, options => {
+    // In this state a durable peer has all of this device's writes, so nothing is left to send.
     if (peer.sync().snapshot() === 'on the server') return undefined
     // If the peer has already ended for another reason, `outbox()` rejects, and nothing can be
     // sent.

@@ -10,8 +10,9 @@ import type { Span } from './updates.ts'
 
 /**
  * In Yjs, each writer is a *client*, which numbers its edits by a counter, its *clock*. A *span* is
- * a range of one client's numbers. This returns, for each client, the clock up to which the spans
- * cover its edits without a gap. The spans 0 to 5 and 8 to 9 give 5.
+ * a range of one client's numbers, from `from` up to but not including `to`. This returns, for each
+ * client, the clock up to which the spans cover its edits without a gap. The spans 0 to 5 and 8 to
+ * 9 give 5.
  */
 export function clocksOf(spans: readonly Span[]): ReadonlyMap<number, number> {
   const clocks = new Map<number, number>()

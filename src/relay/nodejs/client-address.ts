@@ -1,4 +1,7 @@
-/** Finds the address that a request counts for in the limits, also behind a reverse proxy. */
+/**
+ * Finds the address of the client that has sent a request, also behind a reverse proxy. The relay
+ * counts its limits for each such address.
+ */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { networkOf, hostText } from '../../adapters/net/ip-addresses.ts'
@@ -18,6 +21,8 @@ export function addressesBehind(proxies: readonly string[]): (request: IncomingM
   const clientOf = clientsBehind(proxies)
   return request => {
     const host = hostOf(request.socket)
+    // `clientOf` reads the raw bytes of an HTTP head, so `headOf` rebuilds them from the parsed
+    // headers. The path and the empty body are placeholders.
     const client = clientOf(host, headOf('/', request.rawHeaders, Buffer.alloc(0)))
     return networkOf(client?.isTrusted === true ? client.address : host)
   }

@@ -6,7 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { valuesOf } from '../cluster/client-call.ts'
 import { agreedRecord } from './convergence.ts'
 
-/** The items of a page. It is small, so that pages end between any two items. */
+/** The number of items in a page. It is small, so that even a short list takes several pages. */
 const limit = 2
 
 /**

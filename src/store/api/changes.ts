@@ -5,9 +5,11 @@ import type { RangeEntry } from './requests.ts'
 
 export interface ChangesOptions {
   /**
-   * The `cursor` of the last page that you have dealt with, or `'now'` for later changes only.
-   * Without one, and with one that is damaged, of another list or too old, the whole list comes
-   * first, as a reset. With `'now'`, the first page is empty and has a cursor.
+   * The `cursor` of the last page that you have dealt with, or `'now'` for later changes only. With
+   * `'now'`, the first page is empty and has a cursor.
+   *
+   * If you give no cursor, the feed begins with the whole list, as a `reset`. It also does so if
+   * the cursor is damaged, belongs to another list, or is too old.
    */
   readonly cursor?: string | null | undefined
   /** Ends the iteration. */
@@ -18,8 +20,8 @@ export interface ChangesOptions {
 export interface ListChanges {
   /**
    * The present state of items that have changed, each with its `item`, `values`, `siblings` and a
-   * `context` to write with. A deleted item has no `values`. Versions in between may be left out,
-   * and one may come more than once.
+   * `context` to write with. A deleted item has no `values`. If an item has changed several times,
+   * you may get only its latest version. You may also get the same version more than once.
    */
   readonly changes: readonly RangeEntry[]
   /**
@@ -30,7 +32,8 @@ export interface ListChanges {
   /** Forget all items first: the whole list follows, in this page and the next ones. */
   readonly reset: boolean
   /**
-   * True when you have caught up with an owner. If the owners are lost, an empty page says false.
+   * True when you have caught up with a peer that owns the list. If contact with the owners is
+   * lost, you get an empty page in which this is false.
    */
   readonly isCurrent: boolean
 }

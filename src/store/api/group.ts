@@ -12,8 +12,8 @@ export interface GroupState {
   readonly online: readonly string[]
   /**
    * True when a mailbox or another member has stored every write that was made on this device. It
-   * stays true when that member goes offline. With a number as `replicas`, that member must still be
-   * an owner.
+   * stays true when that member goes offline. If `replicas` is a number and not `'all'`, a member
+   * counts only while it is one of the peers that own the written key.
    */
   readonly isShared: boolean
   /** True from when this peer meets a member until it has received all that the member had. */
@@ -23,7 +23,11 @@ export interface GroupState {
    * its option `islandMs`. Whatever needs a majority waits meanwhile.
    */
   readonly isOnIsland?: true
-  /** Is present with the option `mailbox`. With several relays, it is the best of their states. */
+  /**
+   * Is present with the option `mailbox`. With several relays, it is the first of these states that
+   * any of their mailboxes has: `'synced'`, `'syncing'`, `'checking'`, `'full'`, `'erased'`,
+   * `'away'`.
+   */
   readonly mailbox?: MailboxState
   /**
    * Is present with the option `mailbox`. True when a relay has durably stored every write that was
@@ -31,12 +35,16 @@ export interface GroupState {
    */
   readonly isInMailbox?: boolean
   /**
-   * Is present with `progress: true`, at a member of a group with `replicas: 'all'`. `'none'`: this
-   * device has synced with nobody, so an empty list may just not have arrived, although it
-   * `isWhole`. A founder without the option `founder` begins there too. `'partial'`: its first
-   * download has begun and not ended, and no list `isWhole`. `'complete'`: it has had all that
-   * another member had, has imported the backup of a complete device, or is the `founder`. It
-   * survives a reload.
+   * How far this device's first download of the group's data has come. It is present with
+   * `progress: true`, at a member of a group with `replicas: 'all'`, and survives a reload.
+   *
+   * - `'none'`: This device has synced with nobody. A list may be empty only because its items have
+   *   not arrived, even if a read of it says `isWhole`.
+   * - `'partial'`: The download has begun and not ended. No read of a list says `isWhole`.
+   * - `'complete'`: This device has received all that another member had, has imported the backup
+   *   of a complete device, or was started with the option `founder`.
+   *
+   * A device that creates a group without the option `founder` begins at `'none'`, like any other.
    */
   readonly firstSync?: 'none' | 'partial' | 'complete'
   /**

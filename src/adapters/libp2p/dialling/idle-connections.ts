@@ -1,7 +1,7 @@
 /**
- * Picks the connections to close among those to *distant* peers, which are dialled only when a
- * message is sent to them. It picks the idle ones, and the least recently used when this peer nears
- * its limit of connections.
+ * Picks which connections to *distant* peers to close. Those are the peers that are dialled only
+ * when a message is sent to them. A connection is closed once it has been idle for `distantIdleMs`.
+ * When this peer nears its limit of connections, the least recently used ones are closed sooner.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { distantIdleMs } from '../../../dynamo/core/limits.ts'
@@ -9,6 +9,7 @@ import { distantIdleMs } from '../../../dynamo/core/limits.ts'
 export class IdleConnections {
   /** Peers with traffic since the last check. */
   readonly #active = new Set<PeerId>()
+  /** For each distant peer, the time of the last check that found it active or new. */
   readonly #usedMs = new Map<PeerId, number>()
 
   /** Something was sent to a peer, or came from it. */
@@ -17,8 +18,8 @@ export class IdleConnections {
   }
 
   /**
-   * The `distant` peers to disconnect: the idle ones, and more if needed to free `surplus`
-   * connections.
+   * Makes a check, and returns the `distant` peers to disconnect. `surplus` is how many connections
+   * this peer has too many. If fewer than that are idle, the least recently used ones are added.
    */
   toClose(nowMs: number, distant: readonly PeerId[], surplus: number): readonly PeerId[] {
     const known = new Set(distant)

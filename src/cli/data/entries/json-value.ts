@@ -4,9 +4,10 @@ import { faultsIn, type JsonFault } from '../../../app/runtime/json-faults.ts'
 export type Parsed = { readonly value: unknown } | { readonly why: string; readonly offset: number }
 
 /**
- * Matches the numbers for which a plain `JSON.parse` is not enough. It may silently round a number
- * with 16 digits or an exponent, so `faultsIn` has to check the text. And it keeps `-0`, which
- * `parseJson` turns into 0.
+ * Matches a text that may have a number which needs more than a plain `JSON.parse`:
+ * - A number with 16 digits or an exponent, which `JSON.parse` may silently round. `faultsIn`
+ *   checks whether it would.
+ * - `-0`, which `JSON.parse` keeps as a negative zero. `parseJson` returns a plain 0 for it.
  */
 const oddNumber = /[\d.]{16}|\d[eE]|\B-0/
 

@@ -12,9 +12,10 @@ import { strayCharacters } from './stray-characters.ts'
 import type { Terminal } from './terminal.ts'
 
 /**
- * The absolute path of a file or folder that a person named. A name that exists as it is written
- * means just that, however odd it is: a peer may have its data there. Otherwise `~/` is the home
- * folder, and a name that seems to be a mistake is refused with `ERR_USAGE`.
+ * The absolute path of a file or folder that a person named. If a file or folder has exactly that
+ * name, it is used, however odd the name is, because a peer may already have its data there. If
+ * none has, a leading `~/` stands for the home folder, and a name that seems to be a mistake is
+ * refused with `ERR_USAGE`.
  */
 export function namedPath(terminal: Terminal, name: string): string {
   if (name === '')

@@ -9,7 +9,10 @@ import { exactMark } from '../../../store/support/exact-mark.ts'
 
 const QUOTED = /^["'`“”„‘’«»].*["'`“”„‘’«»][,;]?$/s
 
-/** Returns a phrase to follow "has", which does not quote the text, or `undefined`. */
+/**
+ * Says what is stray in `text`, as words that complete "The name has ...". Returns `undefined` if
+ * nothing is. The words never repeat `text`, because it may be a secret.
+ */
 export function strayCharacters(text: string): string | undefined {
   if (text.includes('\r')) return 'a carriage return in it, as a line of a Windows file has'
   if (text !== text.trim()) return 'a space or a line break at its start or end'

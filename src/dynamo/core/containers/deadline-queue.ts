@@ -2,8 +2,9 @@
  * A priority queue of deadlines: a binary heap of (time, item).
  *
  * Entries are not removed when their item is done; the caller checks whether a due item still
- * matters. Most entries outlive their work by seconds, so times and items are kept in two plain
- * arrays: items that are numbers then cost no object of their own.
+ * matters. So most entries stay for seconds after their work has ended, and the queue can hold
+ * many. To keep them cheap, times and items are in two parallel arrays. An entry whose item is a
+ * number then needs no object of its own.
  */
 
 export class DeadlineQueue<Item> {

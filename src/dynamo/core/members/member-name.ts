@@ -1,6 +1,7 @@
 /**
- * Resolves a member name typed by a user. Peer ids are long and all begin alike, so tables show
- * their ends. A command takes the full id, or a unique prefix or suffix.
+ * Resolves a member name typed by a user. Peer ids are long and all begin alike, so the tables of
+ * the command line show only their last characters. A command takes the full id, or a unique prefix
+ * or suffix.
  *
  * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */

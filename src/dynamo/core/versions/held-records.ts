@@ -35,8 +35,9 @@ function siblingKey({ dot, request, value }: Sibling): string {
 }
 
 /**
- * Returns a large record with only those values that {@link siblingsFrom} selects, and a small
- * record whole.
+ * Returns `record` whole if its values have at most `bytesMax` together. Otherwise the result has
+ * the values of one page of siblings, and only the sizes of the others. The page begins at the dot
+ * `from`, and has as many values as fit into `bytesMax`, but at least one ({@link siblingsFrom}).
  */
 export function excerpt(
   record: StoredRecord,
@@ -49,10 +50,10 @@ export function excerpt(
 }
 
 /**
- * Returns `record` as if the write `lost` had never arrived, for a replica that has lost that
- * sibling's value. The causal context shrinks to what the other siblings account for. If it still
- * covered the lost write, or the values that this write had overwritten, the replica would drop
- * them as obsolete when another owner sends them again.
+ * Removes the sibling with the dot `lost` from `record`, for a replica that has lost that sibling's
+ * value. The causal context shrinks to what the other siblings account for. If it still covered the
+ * lost write, or the values that this write had overwritten, the replica would drop them as
+ * obsolete when another owner sends them again.
  */
 export function withoutEvent(record: StoredRecord, lost: Dot): StoredRecord {
   return siblingsAlone(record.siblings.filter(({ dot }) => compareDots(dot, lost) !== 0))

@@ -16,8 +16,8 @@ export function hintKey(target: PeerId, key: Uint8Array): Uint8Array {
 }
 
 /**
- * The inverse of `hintKey`. Peer ids contain no zero byte, so the first one ends the target.
- * Returns `undefined` for a malformed storage key.
+ * The inverse of `hintKey`. Peer ids contain no zero byte, so the first zero byte marks the end of
+ * the target's id. Returns `undefined` for a malformed storage key.
  */
 export function parseHintKey(
   storageKey: Uint8Array

@@ -19,10 +19,11 @@ interface OrphansDependencies {
 }
 
 /**
- * True if the partitions are spread over tabs, so that one can be orphaned. That is so without a
- * server that stores data. It is also so for a group whose browsers meet at relays, even after a
- * server has joined, because that server may never have met the owners of a partition. With full
- * replication, every member has every partition.
+ * True if a partition can be orphaned in this ring. That cannot happen under full replication,
+ * where every member has every partition. In other rings it can in two cases:
+ * - No server stores data.
+ * - The peers meet at relays. A server that joins such a group later is no guarantee: the tabs that
+ *   had a partition may have closed before it met them, and then it lacks their data too.
  */
 export function isServerless({ routing, membership, meetsAtRelays }: OrphansDependencies): boolean {
   return !isFullyReplicated(routing.ring()) && (meetsAtRelays || !hasStoringServer(membership.view))

@@ -21,8 +21,8 @@ export interface SameAsClaim {
 }
 
 /**
- * At most this many claims are verified. Each takes milliseconds, so a flood of them would freeze
- * the page.
+ * `signedClaims` verifies only this many of a group's distinct claims, and ignores the rest. Each
+ * takes milliseconds, so a flood of them would freeze the page.
  */
 const verifiedMax = 8
 

@@ -14,7 +14,11 @@ import type { DialogWords, Question } from './words.ts'
 
 interface ConfirmProps extends Closable {
   readonly question: Question
-  /** The code that an owner must compare before she locks a lost phone out (`lockout.tsx`). */
+  /**
+   * The code of a request to lock a lost phone out (`lockout.tsx`). Ben reads his code to the owner
+   * Ada, who compares it with this one. So she knows that the request is his, and not that of
+   * whoever has found his phone.
+   */
   readonly code?: string
   /** Is called when the call has succeeded. By default that is `onClose`. */
   readonly onDone?: () => void

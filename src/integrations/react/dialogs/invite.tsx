@@ -19,7 +19,7 @@ import { useDialogs, type Closable } from './provider.tsx'
 export function InviteDialog({ group, onClose }: Closable & { readonly group: Group }): ReactNode {
   const { groups, page, words } = useDialogs()
   const [role, setRole] = useState<Role>('member')
-  // It has no `link` while the invitation is being made.
+  // `invited` is set when the form is submitted, and gets its `link` once the invitation is made.
   const [invited, setInvited] = useState<{ name: string; link?: string }>()
   const invite = async (name: string) => {
     setInvited({ name })
@@ -31,6 +31,7 @@ export function InviteDialog({ group, onClose }: Closable & { readonly group: Gr
       throw error
     }
   }
+  // The `key` makes React mount a new `Dialog` for the second step, instead of reusing the first.
   if (invited?.link)
     return (
       <Dialog key='link' title={words.sendTo(invited.name)} onClose={onClose}>

@@ -38,7 +38,10 @@ export class NodejsTransfer extends Transfer {
     if (this.#response.headersSent) this.request.socket.destroy()
   }
 
-  /** Begins the answer, and writes a newline at intervals until `wait` ends or time is up. */
+  /**
+   * Begins the answer, and holds it open until `wait` ends or time is up. Meanwhile it writes a
+   * newline at intervals, so that the waiting client can tell a quiet connection from a dead one.
+   */
   async longPoll(wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const pollEnded = new AbortController()
     const cancelLimit = this.#clock.schedule(longPollMs, () => pollEnded.abort())
@@ -56,6 +59,10 @@ export class NodejsTransfer extends Transfer {
     })
   }
 
+  /**
+   * Reads the body. `accept` gets the size of each chunk and the sum so far, and throws to refuse
+   * the body.
+   */
   async receive(accept: (chunkBytes: number, sumBytes: number) => void): Promise<Uint8Array> {
     const startMs = this.#clock.monotonicMs()
     const chunks: Buffer[] = []
@@ -66,6 +73,7 @@ export class NodejsTransfer extends Transfer {
         accept(chunk.length, sumBytes)
         chunks.push(chunk)
       } catch (refusal) {
+        // Unlike `this.abort`, this never cuts the connection. It only ends the wait below.
         super.abort(refusal)
       }
     }
@@ -126,8 +134,9 @@ export class NodejsTransfer extends Transfer {
   }
 
   /**
-   * Resolves when the stream has closed, and cuts the connection at the deadline. An answered
-   * request gets no event when its connection ends, so the socket is watched too.
+   * Resolves when the stream has closed, and cuts the connection at the deadline. Once a request
+   * has been answered, Node.js emits no `close` on it when its connection ends. So this listens for
+   * the socket's `close` too.
    */
   #untilClosed(stream: IncomingMessage | ServerResponse, deadlineMs: number): Promise<void> {
     const { socket } = this.request

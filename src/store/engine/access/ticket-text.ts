@@ -12,7 +12,10 @@ import { tokenIn } from '../../support/lines.ts'
 
 /** Allows for comments and line breaks around the longest ticket. */
 const pastedLengthMax = 3 * ticketBytesMax
-/** The first byte of every ticket: field 1, a number. */
+/**
+ * The first byte of every ticket. It is the protobuf tag of field 1, which has the role as a
+ * number.
+ */
 const ROLE_TAG = 0x08
 
 export interface TicketParts {
@@ -42,7 +45,10 @@ export function parseTicketText(text: unknown): TicketParts {
   return { ticket, contextKey }
 }
 
-/** The text is not quoted: it may hold the key that seals contexts. */
+/**
+ * Says what is wrong with a text that is no ticket. It never repeats the text, which may have the
+ * secret `contextKey` in it.
+ */
 function problemOf(bare: string | undefined, ticket: Uint8Array | undefined): string {
   if (bare === undefined) return 'it is no text, or far too long'
   if (bare === '') return 'it is empty, or has only comments'

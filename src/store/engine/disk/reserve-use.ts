@@ -20,7 +20,10 @@ type Put = Extract<StorageOperation, { type: 'put' }>
 const shares = {
   /** A delete may need space: the tombstone of a small value is larger than that value. */
   delete: 7 / 8,
-  /** A batch without records or values, such as the row which says that tickets have ended. */
+  /**
+   * A batch without records or values, such as one that only stores that a client's tickets are no
+   * longer valid.
+   */
   metadata: 1
 }
 
@@ -29,8 +32,8 @@ export function withReserve(batch: Batch, policy: ReplicaPolicy): Batch {
 }
 
 function shareOf(batch: Batch, policy: ReplicaPolicy): number {
-  // The record that the batch is about comes last. Earlier records, such as its history, only share
-  // its commit.
+  // A batch may have several records, such as a key's history and then the key itself. The last
+  // record is the one that the caller has written, so it decides the share.
   const record = putsOf(batch, prefixes.row).at(-1)
   if (record === undefined && putsOf(batch, prefixes.value).length === 0) return shares.metadata
   const isDelete = putsOf(batch, prefixes.tombstone).length > 0

@@ -32,7 +32,10 @@ export class Contents {
     return { name, bytes: this.#bytes.get(name) ?? 0, liveBytes: this.#liveBytes.get(name) ?? 0 }
   }
 
-  /** Adds the entries of one segment. Segments may come in any order, since names sort by age. */
+  /**
+   * Adds the entries of one segment. Segments may be added in any order, because a newer segment's
+   * name sorts after an older one's, and that decides which entry is live.
+   */
   add(entries: readonly ListedEntry[]): void {
     for (const entry of entries) {
       this.#bytes.add(entry.segment, entry.bytes)
@@ -48,7 +51,7 @@ export class Contents {
     return (this.#live.get(place)?.segment ?? '') > segment
   }
 
-  /** The entry at this place becomes garbage. */
+  /** Counts the live entry at this place as garbage, and leaves the place without a live entry. */
   drop(place: string): void {
     const entry = this.#live.get(place)
     if (entry !== undefined) this.#liveBytes.add(entry.segment, -entry.bytes)

@@ -1,7 +1,7 @@
 /**
  * The stored format of a *manifest*, which is the table of contents of one segment. A *mailbox* is
  * the encrypted log of a group's data at a relay. Its files are *segments*, and each holds
- * *entries*, one for each key.
+ * *entries*. An entry is the data of one key.
  *
  * For each entry, a manifest has its *place* (the key's ring position), its hash and its size, but
  * not its value. A member stores the manifests, and so knows what a mailbox holds without
@@ -22,7 +22,11 @@ export interface ListedEntry {
 
 export interface Manifest {
   readonly entries: readonly ListedEntry[]
-  /** True while the replica has merged the segment's values, and not yet its deletes. */
+  /**
+   * True while the replica has merged the segment's values, and not yet its deletes. A download
+   * merges deletes last (`download.ts`). If Ada has moved an item by a put and a delete, and Ben's
+   * download is cut short, he then has the item twice instead of not at all.
+   */
   readonly hasUnmergedDeletes: boolean
 }
 

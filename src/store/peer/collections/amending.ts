@@ -1,9 +1,15 @@
 /**
- * Batches *amendments*, the follow-up writes of an entry that an app moves by a put and a delete.
- * Ada's app puts the milk into "bought", and then deletes it from "open". The put has only the
- * plain value, and only the delete shows that it was a move. So the delete causes a further write,
- * which adds the old entry's hidden state to the new entry: the counts of each writer, and the
- * fields of other schema versions (`store/crdt/moves.ts`).
+ * Batches *amendments*, the follow-up writes that complete the move of an entry
+ * (`store/crdt/moves.ts`).
+ *
+ * Ada's app moves the milk by putting it into "bought", and then deleting it from "open". The put
+ * has only the value that her app sees. The old entry has more than that: each writer's part of a
+ * counter, which keeps a merge from counting twice, and fields that only another version of the app
+ * knows.
+ *
+ * At the time of the put, the store cannot tell a move from a new entry. Only the delete shows that
+ * it was a move. So the delete causes an amendment, which copies that hidden state to the new
+ * entry.
  */
 import type { Amendment } from '../../crdt/moves.ts'
 
@@ -25,8 +31,8 @@ export class Amending {
         this.#collected.delete(entry)
         await write(amendments)
       })
-      // The delete does not fail with this write. The sync state reports the error, as for any
-      // other write.
+      // If this write fails, the delete that has caused it still succeeds. The app learns of the
+      // error from the sync state, as for any other write.
       .catch(() => undefined)
       .finally(() => this.#writes.delete(writing))
     this.#writes.add(writing)

@@ -4,8 +4,8 @@
  *
  * Only one tab, the *leader*, runs the peer. Say that Ada's second tab adds 1 to a counter. The
  * leader stores the write, and is closed before it answers. Her tab sends the call again to the
- * next leader, which finds the tab's id and the call's number in its records, and does not add 1
- * again (`README.md`, "What becomes of open calls").
+ * next leader, which finds the tab's id and the call's number among the stored records of executed
+ * calls, and does not add 1 again (`README.md`, "What becomes of open calls").
  *
  * Each call also carries `firstOpen`, the number of the tab's oldest unanswered call. The tab will
  * repeat no call before that one, so the leader can delete their records.
@@ -14,7 +14,8 @@ import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.
 
 /**
  * The options of a call, as they are sent to the leader. Before the call is sent again, the tab
- * sets `call.isRepeated`, and may fill in `requestId`.
+ * sets `call.isRepeated`, and may fill in `requestId` with the id under which an earlier leader may
+ * have written the edit.
  */
 export interface NumberedRequest extends CheckedRequestOptions {
   requestId: CheckedRequestOptions['requestId']
@@ -33,8 +34,11 @@ export class WriteNumbers {
 
   /**
    * Numbers a call while it is open. `send` makes the call, and must call `repeating` before it
-   * sends the call again. `overwrites` says that the call replaces the tab's earlier writes of its
-   * key.
+   * sends the call again.
+   *
+   * `overwrites` is true if the call replaces whatever this tab has written to the key before, as a
+   * delete with `force` does. Once such a call has been executed, a leader skips any earlier write
+   * of that key that the tab sends again.
    */
   during<Result>(
     request: CheckedRequestOptions,

@@ -1,7 +1,10 @@
 /**
  * Lists the entries of a backup (`export.ts`) that come from a member's replica. An entry is marked
- * `unsent` if its record may exist only on this device. If all values of a key have expired, a
- * device lists an `ExpiredCopy` in place of the entries.
+ * `unsent` if its record may exist only on this device.
+ *
+ * A device does not back up values that have expired. If all values of a key have, it lists an
+ * `ExpiredCopy`. From that the export makes a grave, so that a restore does not bring back the
+ * older values which the expired ones had replaced (`expired-copies.ts`).
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -36,10 +39,12 @@ export async function* replicaBackup(
 }
 
 /**
- * Lists the backup's entries for one key. A large value has a row of its own, which may be gone
- * when it is read here. `partsOf` then returns false, and the key's record is read again. If the
- * record has changed, a write has replaced the value, and the newer record is listed too. If it has
- * not changed, the value was lost, and the export fails.
+ * Lists the backup's entries for one key. A large value has a row of its own, which is read later
+ * than the key's record, and may be gone by then. `partsOf` then stops and returns false, and the
+ * record is read again:
+ * - If the record has changed, a write has replaced the value. The newer record is listed, after
+ *   any parts of the older one that were listed already.
+ * - If the record is unchanged, the value was lost, and the export fails.
  */
 async function* replicaEntries(
   run: Run,
