@@ -5,8 +5,9 @@
  */
 import { DeviceGroups } from '../groups/browser/device/device-groups.ts'
 import type { AddedCalls, Groups, GroupsOptions } from '../groups/api/groups.ts'
-// This import is static. Vite would make a lazy chunk import the page's own chunk, and a top-level
-// await in the page would then deadlock.
+// This import must not be dynamic. Vite would put the imported code into a lazy chunk, and that
+// chunk would import the page's own chunk. If the page had a top-level await for its peer, each
+// chunk would then wait for the other.
 import { createPeer } from './browser-split.ts'
 
 export type {
@@ -23,8 +24,9 @@ export type {
 } from '../groups/api/groups.ts'
 
 /**
- * The groups of this site in this browser. It reads nothing yet, so call it once, at the top of a
- * module. The invites are stored in IndexedDB, where any script of the site can read them.
+ * Gives access to the groups that this site has stored in this browser. Call it once. The call
+ * itself reads nothing, so it can stand at the top of a module. The invites are stored in
+ * IndexedDB, where any script of the site can read them.
  *
  * Each of the options `people`, `files`, `notifications` and `history` adds calls under its own
  * name, such as `groups.people`.

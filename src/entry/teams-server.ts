@@ -13,9 +13,9 @@ import { namesUnder } from '../store/peer/operations/stored-names.ts'
 export type { ServeTeamsOptions, TeamServer, TeamSummary } from '../app/members/types.ts'
 
 /**
- * Keeps the teams of an app, until it is stopped or the peer is. Give its `grantsOf` to your login,
- * and its `actions` to `serveActions`. `startServer` does all that for its option `teams`. Throws
- * `ERR_OPTIONS`.
+ * Serves the teams of an app, until you call `stop` on the result or the peer stops. Pass the
+ * result's `grantsOf` to your login, and its `actions` to `serveActions`. If you use `startServer`
+ * with the option `teams`, it does all this for you. Throws `ERR_OPTIONS`.
  *
  * @example const served = serveTeams(peer, rules, { renew: async user => console.log(user) })
  */
@@ -30,6 +30,7 @@ export function serveTeams<Rules extends AppRules>(
     void worker?.stop()
     teams.stop()
   }
-  // `users.map(teams.grantsOf)` would pass further arguments.
+  // The internal `grantsOf` has a third parameter, which is not public. The wrapper keeps a call
+  // such as `users.map(teams.grantsOf)` from filling it by accident.
   return { ...teams, stop, grantsOf: (user, own) => teams.grantsOf(user, own) }
 }

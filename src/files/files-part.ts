@@ -1,7 +1,10 @@
 /**
  * Summarises a device's unsent files for its peer: a sync state, the counts of unsent and refused
- * files, and their problems. The files are a `DevicePart` of the peer, which is work beside the
- * peer's own writes that its sync state and its sign-out include.
+ * files, and their problems.
+ *
+ * Files wait in a queue of their own, outside the peer's outbox. That queue is a `DevicePart`: it
+ * reports its work to the peer, so that the peer's sync state and its sign-out take unsent files
+ * into account as well as unsent writes.
  */
 import type { PartWork } from '../store/api/parts.ts'
 import type { SyncState } from '../store/api/sync.ts'
@@ -11,9 +14,11 @@ import type { FileProblem, Files, Uploads } from './types.ts'
 const DONE = { upload: 'uploaded', copy: 'copied', delete: 'deleted' } as const
 
 /**
- * Summarises the unsent files. `adding` counts the calls of `add`, `copy` and `delete` that are
- * under way, and `held` counts the deletes that wait for a refused copy. `before` is the last
- * summary, which is returned again if nothing has changed.
+ * Summarises the unsent files. `before` is the last summary, which is returned again if nothing has
+ * changed. `adding` counts the calls of `add`, `copy` and `delete` that are under way.
+ *
+ * `held` counts the deletes that are stuck. Moving a file is a copy and then a delete of the
+ * original. If the copy is refused, the delete cannot be sent either, so it counts as refused too.
  */
 export function workOfFiles(
   files: Pick<Files, 'retry' | 'discard'>,
@@ -52,7 +57,8 @@ export function workOfFiles(
 function stateOf({ unsent, error }: Uploads, refused: number): SyncState {
   if (refused > 0) return 'refused'
   if (unsent.length === 0) return 'on the server'
-  // A copy can wait for its source, which another device has yet to upload.
+  // `ERR_NOT_FOUND` is no failure of the network. It means that a file is to be copied from a
+  // source that another device has yet to upload.
   return error === undefined || error.code === 'ERR_NOT_FOUND'
     ? 'saved here'
     : 'waiting for the network'

@@ -2,8 +2,8 @@
  * Pauses storage work while new connections wait to be accepted. Node.js accepts one connection in
  * each iteration (*round*) of its event loop. Say that a thousand tabs reconnect after a deploy,
  * while the server's startup work makes a round take 80 ms. The connection of a health check would
- * then wait in the backlog for ten seconds or more. Scans and commits drive that work, so pausing
- * them keeps the rounds short.
+ * then wait in the backlog for ten seconds or more. The startup work runs on the results of the
+ * storage's scans and commits, so pausing those keeps the rounds short.
  *
  * A process has one loop, so all its storages share this state.
  *

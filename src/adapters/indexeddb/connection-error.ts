@@ -1,6 +1,7 @@
 /**
  * Turns the exceptions of an open IndexedDB connection into typed errors. Only the tab that runs
- * the peer keeps a connection open, so this file is not in a page's first script.
+ * the peer keeps a connection open. So these errors are kept apart from `indexeddb-error.ts`, and
+ * stay out of the script that every page loads first.
  */
 import { isStoreError, StoreError, type WriteOutcome } from '../../dynamo/core/errors.ts'
 import { isQuotaExceeded, nameOf, quotaError } from './indexeddb-error.ts'

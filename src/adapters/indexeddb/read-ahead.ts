@@ -1,9 +1,11 @@
 /**
- * Speeds up a read of many keys in ascending order, such as a transfer of copies to another peer
- * makes. Small rows are stored in *pages*, which are IndexedDB records of many sorted rows. Such
- * keys mostly share a few pages, and without read-ahead each key would fetch its page again. So the
- * storage first reads a sample of the keys, which brings those pages into its cache, and only then
- * all of the keys.
+ * Speeds up a read of many keys in ascending order. A transfer of copies to another peer reads its
+ * keys that way.
+ *
+ * Small rows are stored in *pages*, which are IndexedDB records of many sorted rows, so
+ * neighbouring keys mostly share a page. If all keys were read at once while their page is not
+ * cached yet, each would fetch that page for itself. So the storage first reads a sample of the
+ * keys, which brings their pages into its cache, and only then reads all of the keys.
  */
 import { compareBytes } from '../../dynamo/core/bytes/bytes.ts'
 

@@ -32,6 +32,7 @@ export interface UploadWatchOptions {
 export function watchUpload(options: UploadWatchOptions): () => void {
   const { clock } = options
   const stopped = new AbortController()
+  // The last progress. Its time is infinite until the first byte arrives, so no pause is too long.
   let last = { bytes: 0, atMs: Number.POSITIVE_INFINITY }
   const check = async (): Promise<void> => {
     const bytes = await options.ask(stopped.signal)

@@ -3,8 +3,8 @@
  * cookies to their requests too, so a login alone would let them in.
  *
  * Browsers say where a request comes from, by `Sec-Fetch-Site`, or else by `Origin`. A request with
- * neither is from no browser, or is a plain GET whose answer the other site cannot read. Nothing is
- * written by POST, which is all that a form can send.
+ * neither is from no browser, or is a plain GET whose answer the other site cannot read. So such a
+ * request is let through.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 
@@ -32,6 +32,7 @@ export function mustBeOwnSite({ headers, url }: Request, origins: readonly strin
   const origin = headers.get('origin')
   const site = headers.get('sec-fetch-site')
   if (origin !== null && origins.includes(origin)) return
+  // `none` means that the user has made the request herself, such as by typing the URL.
   if (site === 'same-origin' || site === 'none') return
   // An older browser sends only `Origin`. Just its host is compared, because behind a proxy that
   // ends TLS the scheme of the URL is not that of the page.

@@ -1,7 +1,12 @@
 /**
- * Detects a change event that this back end's model is too old to decode. In a rolling deploy, an
- * old machine may meet a change of a field that only the new model has. If it decoded that change,
- * it would find nothing changed, and the history and the hook would miss it.
+ * Detects a change event that this back end's model is too old to decode. A *change event* has an
+ * entry's values before and after a write. A back end decodes it to record the change in the
+ * entry's history, and to call the app's hook for that collection.
+ *
+ * In a rolling deploy, a back end with the old model may get a change of a field that only the new
+ * model has. If it decoded that change, it would find nothing changed, and the history and the hook
+ * would miss it. So the callers leave such an event in its queue, to wait for a back end with the
+ * new model.
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import { emptyRecord, type WholeRecord } from '../../dynamo/core/versions/record.ts'
@@ -10,7 +15,10 @@ import type { CheckedCollection } from '../model/checked-model.ts'
 import { unknownSchemaOf } from '../model/validate.ts'
 import type { Siblings } from './change-event.ts'
 
-/** True if the change sets a field or a version that this model neither has nor has dropped. */
+/**
+ * True if the write needs a later model: the entry has a higher schema version than this model, or
+ * the write sets a field that this model neither declares nor lists as `dropped`.
+ */
 export function exceedsModel(collection: CheckedCollection, { before, after }: Siblings): boolean {
   const { options } = collection
   // A codec decodes a whole value, whatever fields it has.
@@ -37,8 +45,10 @@ export function hasUnknownValue(
 ): boolean {
   if (options === undefined) return false
   // Each concurrent value is validated as if it were the entry's first write, so that fields from
-  // earlier writes count too. A *misfit* is a place where the value does not match the model.
-  // Fields that the model does not know at all are left to `exceedsModel`.
+  // earlier writes count too. A *misfit* is a place where the value does not match the model. Two
+  // kinds of misfit do not count here: a field that the model does not know at all, which is left
+  // to `exceedsModel`, and a fault that is only in the CRDT's metadata, and not in the value
+  // itself.
   const isMisread = (siblings: Siblings['before']): boolean =>
     siblings.some(written => {
       if (written.value === undefined) return false

@@ -41,8 +41,9 @@ export const createCommand: Command = {
 }
 
 /**
- * Quotes a folder's name for a shell. Double quotes work on Windows too, but a POSIX shell expands
- * some characters inside them.
+ * Quotes a folder's name for a shell. It prefers double quotes, which work on Windows too. A name
+ * with a character that a POSIX shell treats specially inside double quotes gets POSIX quoting
+ * instead.
  */
 export function typedFolder(folder: string): string {
   if (/^[\w./~-]+$/.test(folder)) return folder

@@ -15,7 +15,10 @@ import type { Terminal } from '../shell/terminal/terminal.ts'
  */
 const SENDABLE = /^[!-~]+$/
 
-/** Throws `ERR_IO` and `ERR_SECRET_WEAK`. No error quotes a token. */
+/**
+ * Reads the tokens from `file`. Throws `ERR_IO` if the file cannot be read, and `ERR_SECRET_WEAK`
+ * if it has no token or an unfit one. No error quotes a token.
+ */
 export async function readTokens(
   terminal: Terminal,
   file: string,
@@ -35,8 +38,8 @@ export async function readTokens(
 }
 
 /**
- * Returns a check of the header `Authorization`. It compares hashes, so its time tells nothing of a
- * token.
+ * Returns a check of the header `Authorization`. It compares hashes in constant time, so the
+ * duration of a check reveals neither a token's characters nor its length.
  */
 export function tokenCheck(tokens: readonly string[]): (header: string | null) => boolean {
   const hashOf = (text: string): Buffer => createHash('sha256').update(text).digest()

@@ -11,22 +11,27 @@ import { StoreError } from './errors.ts'
 export const storedFormat = 3
 
 /**
- * The oldest format whose rows are used as they are, because later ones have only added kinds of
- * rows. Each format before it has a step in `store/engine/disk/earlier-releases/migration/migration.ts`.
+ * The oldest format whose rows this version uses without converting them. The later formats have
+ * only added kinds of rows. Each older format is converted by a step in
+ * `store/engine/disk/earlier-releases/migration/migration.ts`.
  */
 export const unconvertedFormat = 2
 
 /**
  * The *label*, which is the number on the outside of a storage: in a folder's `FORMAT` file, and as
- * the version of an IndexedDB database. Every release refuses a higher one before it touches
- * anything, so a peer can be rolled back only while it stays the same. Formats 1 and 2 were both
- * released with the label 1. A format that converts rows has its own number as its label.
+ * the version of an IndexedDB database. Every release refuses a storage whose label is higher than
+ * its own, before it touches anything. So a peer can be rolled back only to a release with the same
+ * label.
+ *
+ * A format that converts rows gets its own number as its label. Format 2 is the exception: it
+ * converts the rows of format 1, but was released with the label 1. So formats 1 to 3 all have the
+ * label 1.
  */
 export const storedLabel: number = unconvertedFormat > 2 ? unconvertedFormat : 1
 
 /**
- * The first release that reads {@link unconvertedFormat}. It is stored beside the label, and told
- * to people who have an older one.
+ * The first release that reads {@link unconvertedFormat}. It is stored beside the label, so that an
+ * older release, when it refuses the storage, can tell its user which release to install.
  */
 export const readableSince = '0.1.0'
 

@@ -1,7 +1,8 @@
 /**
  * Finds the files that belong to a person's unsent edits. Ben adds an entry with a photo while
- * offline, and is removed from the group before it is sent. He can still hand his edits to an owner
- * as a file (`groups/people/edits/edit-calls.ts`), and the photo must travel with them.
+ * offline, and is removed from the group before it is sent. He can still export his edits, and hand
+ * them to an owner of the group (`groups/people/edits/edit-calls.ts`), and the photo must travel
+ * with them.
  *
  * No schema is known here, so the values are searched for a reference's path, `group/BYTES/HASH`.
  */
@@ -27,7 +28,10 @@ export function referenceTest(
   return (name, isUnsent) => names.has(name) || (hasOpaqueValue && isUnsent)
 }
 
-/** Yields the device's whole files that the values may refer to, each with its name at a relay. */
+/**
+ * Yields the files on this device that the values may refer to, each with its name at a relay. Rows
+ * with a `kind` are left out: parts of unfinished downloads, and queued copies and deletes.
+ */
 export async function* filesOfValues(
   device: Device,
   values: readonly Uint8Array[]

@@ -11,10 +11,12 @@ import type { Index, IndexableCollection, IndexDefinition } from '../types.ts'
 import { contestedFields } from './contested-fields.ts'
 
 /**
- * Returns an index of the entries that have a conflict, in the order of their ids. Those are the
- * entries with `conflicts`, with a `multiValue` field that has several values, or with concurrent
- * values of a codec that differ. Raise the `version` when a field gets `multiValue` or
- * `lastWriteWins`.
+ * Returns an index of the entries that have a conflict, in the order of their ids. An entry has a
+ * conflict if it has `conflicts`, or if one of its `multiValue` fields has several values. In a
+ * collection with a codec, it has one if its concurrent values differ.
+ *
+ * Giving a field `multiValue` or `lastWriteWins` changes which entries have a conflict. Raise the
+ * option `version` then, so that the index is built again.
  *
  * @example const { entries } = await conflictsOf(log).entries({ limit: 20 })
  */

@@ -4,13 +4,15 @@
 export interface ConflictWords {
   /** The heading, for this number of entries. */
   readonly toReview: (count: number) => string
+  /** The explanation below the heading. */
   readonly about: string
   /** The button of the value that the entry shows. */
   readonly keep: string
   /** The button of each other value. */
   readonly use: string
-  /** Who has written a value, if that person has no known name. */
+  /** Stands for the author of a value that this device wrote, if her name is not known. */
   readonly thisDevice: string
+  /** Stands for the author of a value that another device wrote, if her name is not known. */
   readonly otherDevice: string
   readonly time: (wallTimeMs: number) => string
   /** A value as text, unless the app gives `renderValue`. */

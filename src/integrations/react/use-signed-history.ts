@@ -50,7 +50,8 @@ export function useBin<Value>(
 }
 
 /**
- * The fields of an entry whose present value no signed record states, kept up to date.
+ * The fields of an entry whose present value appears in no signed record of the history, kept up to
+ * date. Such a field is no proof of tampering: its value may be a merge of two people's edits.
  *
  * @example const { fields } = useUnconfirmed(groups.history.keep(items), 'milk')
  */

@@ -1,7 +1,7 @@
 /**
  * Reads a file of an *album*, which is a group's file store at a relay, chunk by chunk. A file's
  * name has its hash, so the bytes are checked against that name on the way. Albums can share a
- * file, and `home` is the one that stores its bytes.
+ * file, and `home` is the album that stores the file's bytes.
  *
  * The reader is a closure and not a generator, because a suspended generator keeps its last chunk
  * in memory, and hundreds of downloads may be waiting.
@@ -13,9 +13,10 @@ import { chunkBytesOf, chunkCountOf } from './objects.ts'
 import { matchesName } from './upload-parts.ts'
 
 /**
- * Returns a function that gives the next bytes from `offset` on, and `undefined` at the end. The
- * relay can check the hash only of a download that begins in the first chunk. The device always
- * checks it.
+ * Returns a function that gives the next bytes from `offset` on, and `undefined` at the end. It
+ * gives `'damaged'` if a chunk is missing or has the wrong size, or if the file does not match its
+ * hash. That hash covers all chunks, so the relay can check it only if the download begins in the
+ * first chunk. The downloading device always checks it.
  */
 export function checkedChunks(
   home: Pick<Neighbour, 'chunk'>,

@@ -7,7 +7,9 @@ import { contextOf, type WorkerRelayOptions } from './options.ts'
 import type { Bindings, ObjectState } from './runtime/types.ts'
 import { TopicObject } from './topic-object.ts'
 
-/** Only Cloudflare's runtime makes its instances. */
+/**
+ * A class of Durable Objects for the Worker to export. Only Cloudflare's runtime instantiates it.
+ */
 export type RelayObjectClass = new (state: never, env: never) => object
 
 /** What the module of a Worker exports. */
@@ -18,7 +20,10 @@ export interface WorkerRelay {
   readonly RelayTopic: RelayObjectClass
   /** The class for the binding `RELAY_MAILBOXES`. An object stores one mailbox. */
   readonly RelayMailbox: RelayObjectClass
-  /** The class for the binding `RELAY_LEDGER`. One object keeps the quotas of the mailboxes, and one those of the files. */
+  /**
+   * The class for the binding `RELAY_LEDGER`. It has two objects: one keeps the quotas of all
+   * mailboxes, and the other keeps the quotas of all files.
+   */
   readonly RelayLedger: RelayObjectClass
   /**
    * The class for the binding `RELAY_ALBUMS`, which the option `files` needs. An object stores the

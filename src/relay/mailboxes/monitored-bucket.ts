@@ -6,7 +6,8 @@ const probePath = 'mailboxes/probe'
 export interface MonitoredBucket extends Bucket {
   isFull(): boolean
   /**
-   * Tries a write as large as the write that did not fit. Rejects while the bucket is still full.
+   * Finds out whether a full bucket has space again, which only a successful write can show. It
+   * tries a write as large as the one that did not fit, and rejects if the bucket is still full.
    */
   probeIfFull(): Promise<void>
 }

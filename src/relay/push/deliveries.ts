@@ -72,7 +72,10 @@ export class Deliveries {
   readonly #posts = new Map<string, Semaphore>()
   /** For each endpoint, the time that its last `Retry-After` has named. */
   readonly #notBeforeMs = new RecentMap<string, number>(serviceBacklogMax)
-  /** `#stopping` ends the waits, and `#stopped` then ends the posts that are still under way. */
+  /**
+   * `stop` aborts these in turn. `#stopping` ends the waits for a backoff or for the end of a
+   * burst. `#stopped` then aborts the posts that are still under way.
+   */
   readonly #stopping = new AbortController()
   readonly #stopped = new AbortController()
 
@@ -104,7 +107,8 @@ export class Deliveries {
     const delivery = { id, subscriber, notice, firstMs, lastMs: nowMs }
     // The running `#deliver` reads the same object, and so sends the new notice.
     if (waiting !== undefined) return void Object.assign(waiting, delivery)
-    // The operator may have taken the service off the list since the device subscribed.
+    // The operator may have removed the service from `settings.services` since the device
+    // subscribed.
     const service = this.#serviceOf(subscriber)
     if (service === undefined || !this.hasCapacityFor(subscriber))
       return this.results.add('dropped', 1)
@@ -118,7 +122,8 @@ export class Deliveries {
   }
 
   /**
-   * Sends the pushes that wait only for the end of a burst, and aborts all posts after `timeoutMs`.
+   * Sends at once the pushes that wait only for the end of a burst, and drops those that wait for a
+   * retry. Posts that are still under way after `timeoutMs` are aborted.
    */
   async stop(timeoutMs: number): Promise<void> {
     this.#stopping.abort()

@@ -5,10 +5,12 @@ import type { BatchCollection, BatchResult } from './batch.ts'
 export interface MoveOptions<Value, Moved = Value> {
   /**
    * Another list or collection of the same peer. Both collections must have a data type, or both a
-   * codec. The entry is upgraded, and then gets the destination's `version`. An entry that is newer
-   * than your program keeps its number, so raise the versions of both collections together, or its
-   * move can fail with `ERR_VALUE_TYPE`. With a model, the destination must have each stored field,
-   * or name it in `dropped`.
+   * codec. With a model, the destination must have each stored field, or name it in `dropped`. The
+   * entry is first upgraded to the `version` of its own collection, and then gets the `version` of
+   * the destination. But if a newer release of your app has already upgraded the entry further, it
+   * keeps that higher version. Its move then fails with `ERR_VALUE_TYPE`, unless the destination's
+   * `version` equals the source's or the entry's. So raise the versions of both collections
+   * together.
    * @default the list that has the entry
    */
   readonly to?: BatchCollection<Moved> | undefined

@@ -38,7 +38,8 @@ interface Scopes {
 
 /**
  * The `AsyncLocalStorage` is a global under this key, because bundles may have copies of this file.
- * A page has no `process`, and so tracks no authors: its ticket names its user.
+ * In a browser there is no `AsyncLocalStorage`, and no author is tracked. None is needed there,
+ * because a page's ticket names its user.
  */
 const scopesKey = Symbol.for('dynamesh.write-author')
 const shared = globalThis as {
@@ -61,7 +62,7 @@ export function writingAs<Result>(
 ): Promise<Result> {
   const scopes = (shared[scopesKey] ??= createScopes())
   const scope = { author }
-  // The author is cleared when `work` ends, because a timer or a connection that it has opened
-  // lives on, and serves others.
+  // The author is cleared when `work` ends. A timer or a connection that `work` has opened inherits
+  // this scope, and may later write for somebody else, which must not count as this author's write.
   return scopes?.run(scope, work).finally(() => (scope.author = undefined)) ?? work()
 }

@@ -3,8 +3,9 @@
  * record* there, which is what "record" means in this file (`../../groups/history/README.md`).
  *
  * The history writes those lists. The garbage collection of files searches them, because a record
- * may refer to the photo of a deleted entry, which must then be kept. Both import this small file,
- * so that a page with files need not load the code of the history.
+ * may refer to the photo of a deleted entry, which must then be kept. The history and the garbage
+ * collection both get the names from this small file, so that a page with files need not load the
+ * code of the history.
  */
 
 /**

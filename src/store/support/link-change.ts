@@ -8,7 +8,8 @@
  */
 
 /**
- * The option with the links that the group has left. The peer takes over a storage of any of them.
+ * The option that lists the group's earlier links. The peer goes on using a storage that was
+ * written under any of those links.
  */
 export const formerLinks: unique symbol = Symbol.for('dynamesh.former-links')
 
@@ -25,7 +26,7 @@ export interface FormerLink {
 }
 
 export interface LinkChangeOptions {
-  /** The link that the storage is named after comes first. */
+  /** A storage keeps the name of the link under which it was created. That link comes first. */
   readonly [formerLinks]?: readonly FormerLink[]
   readonly [checkLink]?: () => Promise<void>
 }

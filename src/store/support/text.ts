@@ -1,6 +1,5 @@
 /**
- * Text helpers: UTF-8 by the platform's own coder, and descriptions of values and errors for
- * messages.
+ * Text helpers: conversion to and from UTF-8, and descriptions of values and errors for messages.
  */
 import { decodeUtf8, encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 
@@ -63,7 +62,10 @@ function isArray(value: object): boolean {
   }
 }
 
-/** Unlike `URL.canParse`, this works in an old browser, which must not call a good link damaged. */
+/**
+ * Parses a URL, or returns `undefined` if the text is none. It avoids `URL.canParse`, which old
+ * browsers lack, because invite links must be read correctly there too.
+ */
 export function urlOf(text: string): URL | undefined {
   try {
     return new URL(text)

@@ -28,7 +28,10 @@ export async function adviceFor(access: Access, list: string): Promise<string | 
     : undefined
 }
 
-/** Throws unless `--team` and `--list` name what pages read. `remedy` is for an unknown team. */
+/**
+ * Throws if `--list` has a team's id whose colon is not escaped, or if `--team` is not the id of a
+ * team. In the second case, `remedy` is appended to the error's message.
+ */
 export async function mustNameTeamRightly(
   access: Access,
   invocation: Invocation,

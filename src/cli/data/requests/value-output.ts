@@ -1,6 +1,7 @@
 /**
- * Writes a value to standard output. A file or pipe gets the exact bytes. A person gets a
- * collection's entry as JSON, escaped text, or the beginning of a binary value.
+ * Writes a value to standard output. A file or pipe gets the exact bytes. For a person at a
+ * terminal, a collection's entry is shown as JSON, other text with its control characters escaped,
+ * and a binary value as a hex dump of its beginning.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'

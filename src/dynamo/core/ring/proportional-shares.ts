@@ -9,8 +9,9 @@
 
 /**
  * Divides `total` in proportion to `weights`, rounded down. Shares outside their bounds are
- * clamped, and the others divide the rest. As in CSS flexbox, the side with the larger total
- * violation is clamped first, so that minima and maxima do not work against each other.
+ * clamped, and the others divide the rest. Some shares may be above their maxima while others are
+ * below their minima, and clamping either kind changes what is left for the other. So each round,
+ * as in CSS flexbox, clamps only the kind that misses its bounds by more in total.
  */
 export function proportionalShares(
   total: number,

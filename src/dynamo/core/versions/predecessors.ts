@@ -19,8 +19,10 @@ import { isBeginning } from './overdue.ts'
 import { emptyRecord, expiring, mergeRecords, namesOf, type StoredRecord } from './record.ts'
 
 /**
- * A tombstone that covers all that the record covers, apart from its siblings. So the tombstone
- * is concurrent with those. It is `undefined` if they have superseded nothing.
+ * Returns a record with one tombstone, whose context is the given record's context without the dots
+ * of its siblings. So the tombstone supersedes the earlier writes, but is concurrent with the
+ * siblings. Returns `undefined` if the record has no value, or its siblings have superseded
+ * nothing.
  */
 export function tombstoneOfPredecessors({
   context,
@@ -37,8 +39,9 @@ export function tombstoneOfPredecessors({
   const dot = { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 }
   // A write that was retried may exist under a second dot, which the context does not cover. Only
   // its request id shows that it is the same write. So the tombstone also lists the request ids
-  // that the siblings have superseded. It leaves out the markers of creation times (`isBeginning`),
-  // and the siblings' own ids, since it must not supersede the siblings.
+  // that the siblings have superseded. Two kinds of id are left out: the markers that hold a
+  // value's creation time (`isBeginning`), which are no writes, and the siblings' own ids, because
+  // the tombstone must not supersede the siblings.
   const superseded = namesOf(siblings, [], Infinity)
     .filter(
       write => !isBeginning(write) && !siblings.some(({ request }) => request === write.request)
@@ -47,8 +50,9 @@ export function tombstoneOfPredecessors({
   const tombstone = {
     dot,
     request: requestOf(hash.slice(0, 32) as RequestId, undefined),
-    // Nobody has deleted the values, so this tombstone must not win by last-write-wins. It is older
-    // than they are, and counts as the delete of an expired value.
+    // Nobody has deleted the values, so this tombstone must not win by last-write-wins. So it is
+    // dated just before the oldest value. It also takes the first value's expiry time, if there is
+    // one, which marks it as the delete of an expired value, and not as a user's delete.
     wallTime: Math.max(Math.min(...values.map(({ wallTime }) => wallTime)) - 1, 0),
     ...expiring(first.expiresAtMs ?? 0),
     clusterMs: first.clusterMs,

@@ -3,9 +3,9 @@
  * *siblings*. In a partial record, a sibling may have `{ length }` in place of the bytes of its
  * value.
  *
- * That is enough to merge and compare records, which goes by their versions. So peers use it to
- * keep large values out of messages, and out of a key's main storage row. `record-values.ts` has
- * what a reader of such a record needs.
+ * Merging and comparing records needs only their dots and contexts, so it also works on partial
+ * records. Peers use those to keep large values out of messages, and out of a key's main storage
+ * row. `record-values.ts` has what a reader of such a record needs.
  */
 import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
 import { withValues } from './record-values.ts'

@@ -7,13 +7,16 @@
  * request id the owners have never seen. They must not store it beside 3.
  *
  * The request ids of all edits are too many to remember. So the edits of a series are numbered, and
- * the one that is sent carries its number as a high-water mark, the series *marker*. An edit counts
- * as arrived if the key's record lists its series with the same or a higher number.
+ * the one that is sent carries its number as a high-water mark, the series *marker*. If a key's
+ * record lists a series with some number, the owners treat each edit of that series up to that
+ * number as already superseded, and do not store it. So Ada's 3 keeps her 2 out.
  *
  * The marker is encoded as a request id: 16 digits for the series, 8 for the sequence number, and a
- * tag. It is put into the list of superseded writes, which all peers store and forward. Another
- * writer who lists the marker cannot hide a later edit of Ada's by that. A series ends when it is
- * sent, before anybody else can see it, and her next edit begins a new series.
+ * tag. It is put into the list of superseded writes, which all peers store and forward.
+ *
+ * Ben may read Ada's write, and then list her marker in a write of his own. That cannot suppress an
+ * edit that Ada makes later. Her series ended when it was sent, before Ben could see it, so her
+ * next edit belongs to a new series.
  */
 import { toHex, wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -37,7 +40,7 @@ export function seriesOf(request: RequestId): RequestId {
  * Returns the marker of the next edit, which is made `laterMs` after the edit with `marker`, or
  * `undefined` if the sequence numbers are used up. The numbers count milliseconds, and not edits. A
  * virtual machine that resumes from a memory snapshot would otherwise repeat numbers that it had
- * used after that snapshot, and its new edits would count as arrived.
+ * used after that snapshot, and its new edits would be dropped as already superseded.
  */
 export function nextInSeries(marker: RequestId, laterMs: number): RequestId | undefined {
   const sequence = Number.parseInt(marker.slice(16, 24), 16) + Math.max(laterMs, 1)

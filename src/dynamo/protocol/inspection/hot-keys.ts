@@ -7,8 +7,9 @@
  * request costs one map lookup, amortized. A count is never too high, and is too low by at most the
  * sum of all counts divided by `hotKeysMax`.
  *
- * A list lies in one partition, so it can be hot although none of its items is. A request for an
- * item therefore counts for its list too.
+ * All items of a list lie in one partition, so their requests all go to the same owners. A list can
+ * thus overload those owners although no single item is hot. A request for an item therefore counts
+ * for its list too.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { hotKeysMax } from '../../core/limits.ts'
@@ -58,6 +59,7 @@ export class HotKeys {
         reads: rate('reads'),
         writes: rate('writes'),
         conflicts: rate('conflicts'),
+        // `KeyStats` also has a key's size, which this class does not measure.
         bytes: 0,
         siblings: 0
       }

@@ -15,7 +15,10 @@ import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { memberKey } from '../machine/storage-layout.ts'
 import { spawn } from '../machine/task.ts'
 
-/** The rows of one member. They replace its earlier rows. */
+/**
+ * The storage operations for one member, which replace any earlier ones that are not durable yet.
+ * Most members have only the row of their record. This peer's own batch also has its identity.
+ */
 export interface MemberRows {
   readonly peer: PeerId
   readonly batch: readonly BatchOperation[]

@@ -1,11 +1,11 @@
 /**
  * Presence while offline. A room normally lives at its host, and a peer learns who is there by a
- * subscription (`room-link.ts`), which fills the peer's *visitor table* with the participants
- * (*visitors*). This class stands in for that subscription while the peer reaches no host. It
- * echoes the peer's own visitors into the table, so that its tabs still see each other.
+ * subscription (`room-link.ts`), which fills the peer's *visitor table* with everybody who is in
+ * the room, its *visitors*. This class stands in for that subscription while the peer reaches no
+ * host. It echoes the peer's own visitors into the table, so that its tabs still see each other.
  *
- * `holder` is the room on this peer, which has the table. A *stay* is the session of one of this
- * peer's visitors in the room.
+ * `holder` is the room on this peer, which has the table. Each of this peer's visitors has a
+ * session in the room, which the code calls a `stay`.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { visitorsOfPeerMax } from '../../core/limits.ts'

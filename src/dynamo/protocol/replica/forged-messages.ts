@@ -4,8 +4,8 @@
  * message from another member here. It drops a forged one, and reports its sender.
  *
  * The rules need no state, and are the same at every peer. That is why the sender can be blamed: if
- * Ada sends such a record to Ben, he drops it, so he never passes it on to Cy and is never accused
- * in her place.
+ * Ada sends Ben a message with a forged record, Ben drops it. He never passes the record on to Cy,
+ * so Cy never accuses him of Ada's forgery.
  */
 import { forgedMin } from '../../core/ceiling.ts'
 import { heldSiblingsMax, replicasMax } from '../../core/limits.ts'

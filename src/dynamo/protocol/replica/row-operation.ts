@@ -33,8 +33,9 @@ export interface RowChange {
 
 export interface RowOperation {
   /**
-   * The peer on whose behalf the operation runs, and against whose share of the queue it counts. It
-   * is `undefined` for background work, which limits its own rate.
+   * The peer on whose behalf the operation runs. Each peer may fill only a share of the replica's
+   * queue, and the operation counts against that share. It is `undefined` for background work,
+   * which limits its own rate.
    */
   readonly from: PeerId | undefined
   /** Memory that the operation holds. @default 0 */
@@ -47,7 +48,8 @@ export interface RowOperation {
   readonly staysCached?: boolean
   /**
    * Computes the change from the current row, which is `undefined` if the key is not stored. It
-   * returns `'wait'` if it cannot decide yet, and `Replica.resume` then calls it again.
+   * returns `'wait'` if it needs something that is not loaded yet, such as the key's graves.
+   * `Replica.resume` calls it again later.
    */
   apply(row: LocalRow | undefined): RowChange | 'wait'
   /** Called when the result is durable. */

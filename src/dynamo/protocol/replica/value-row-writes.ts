@@ -13,7 +13,10 @@ import { valueKey, type LocalRow } from '../machine/storage-layout.ts'
 import { recordBytesGuess, writeRecord } from '../../core/versions/record-writing.ts'
 import { borrowWriter, finishBorrowed } from '../../core/bytes/scratch.ts'
 
-/** A value that is smaller than the row's limit divided by this always stays in the row. */
+/**
+ * A value of less than `bytesMax / inlineDivisor` bytes counts as tiny. It always stays in the
+ * record's row, and does not count towards `bytesMax`.
+ */
 const inlineDivisor = 1024
 
 /**

@@ -2,8 +2,9 @@
  * Sticky routing of puts, for `coordinator-choice.ts`. Any *durable* owner of a key (one that is
  * expected to keep its disk, such as a server) may coordinate a put. When a tab or a client makes
  * many puts in quick succession, a *stream*, it pays to send them to the same coordinator, because
- * they then share messages and disk commits. Single puts follow the preference list, and so do
- * those of durable peers, whose load must be spread.
+ * they then share messages and disk commits. Single puts follow the preference list, unless their
+ * key was written a moment ago (see `#keys`). The puts of durable peers always follow it, because
+ * their load must be spread.
  *
  * The first coordinator to acknowledge a put is preferred, or *pinned*, for {@link affinityMs}.
  * Then the puts are spread again, and the first to answer wins anew. So a slow coordinator cannot
@@ -31,9 +32,10 @@ export class Affinity {
   #pin: Pin | undefined
   #acknowledgedAtMs = Number.NEGATIVE_INFINITY
   /**
-   * The coordinator of each key's last put, with which the key stays for a while. Say that Ada
-   * coordinated the first put, and Ben, whose clock is behind, got the second. He may not have the
-   * first write yet, and could give the second an earlier timestamp.
+   * The coordinator of each key's last put, which also gets the key's next put for a while. Say
+   * that a tab writes a key twice. Ada coordinates the first put, and Ben, whose clock is behind,
+   * the second. If Ben does not have the first write yet, he may give the second an earlier
+   * timestamp. Last-write-wins would then pick the older value.
    */
   readonly #keys = new RecentMap<string, Pin>(2 * callsAtOnceMax)
 

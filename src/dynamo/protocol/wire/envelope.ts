@@ -3,9 +3,9 @@
  * connected to. If the client Ada is connected only to Ben, and wants to ask Cy, she wraps her
  * message in an envelope that names Cy. Ben forwards it in an envelope that names Ada.
  *
- * The envelope is no message of the table in `messages.ts`. It is opened before the protocol sees a
- * frame (`store/engine/driver/forwarding/forwarding-network.ts`), and carries a hello (the
- * handshake of two peers) or one such message.
+ * An envelope carries either a hello (the handshake of two peers) or one of the protocol's
+ * messages, which `messages.ts` lists. The envelope itself is not in that list, because the
+ * protocol never sees it: `store/engine/driver/forwarding/forwarding-network.ts` opens it first.
  */
 import { Reader, type Writer } from '../../core/bytes/codec.ts'
 import { frameBytesMax } from '../../core/limits.ts'

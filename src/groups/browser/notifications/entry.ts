@@ -16,9 +16,15 @@ export interface Entry {
   readonly database: string
   /** The group's id. The id outlasts a replaced link, and so the waiting notice does too. */
   readonly group: string
-  /** A random id of this device. A relay and the other members see only its pseudonym. */
+  /**
+   * A random id of this device. A relay and the other members never see it, but only a pseudonym
+   * that is derived from it and the group's keys.
+   */
   readonly device: string
-  /** The highest sequence number that this device has given to a request. */
+  /**
+   * The highest sequence number that this device has used. Its notices and its requests to
+   * subscribe or unsubscribe are all numbered from this one counter.
+   */
   readonly lastNumber: number
   /** The notice that this device has yet to send. */
   readonly notice?: WaitingNotice | undefined
@@ -41,7 +47,7 @@ export interface WaitingNotice {
 
 /** What the service worker needs in order to decrypt the group's notices and to drop replays. */
 export interface Reader {
-  /** The cluster of the link from which `noticeKey` derives. */
+  /** Identifies the invite link from which `noticeKey` derives. Each link has its own cluster. */
   readonly cluster: string
   readonly noticeKey: Uint8Array
   /** The scope of the service worker that holds the push subscription. */

@@ -1,8 +1,8 @@
 /**
  * Keeps the check for a new invite link working after a change of network. A group's owner
- * announces a new link in a *mailbox*, which is a log at a relay. A device checks for that by
- * asking for the mailbox's list of files. Its peer may sync for only 30 seconds after each check
- * (`roster-gate.ts`).
+ * announces a new link in a *mailbox*, which is a log at a relay. A device checks for a new link by
+ * listing that mailbox's segments. Its peer may sync for only 30 seconds after each check, so that
+ * it does not go on sharing edits with a removed member who has the old link (`roster-gate.ts`).
  *
  * When Ada's phone goes from Wi-Fi to mobile data, HTTP/2 keeps sending requests into the dead
  * connection for up to a minute. Her checks would get no answer, and her peer would stop syncing.

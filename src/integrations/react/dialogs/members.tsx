@@ -1,7 +1,7 @@
 /**
  * The dialog that lists a group's members. An owner also sees the open invitations, and has
- * controls for each member. Each of her changes first replaces the list with a question
- * (`confirm.tsx`).
+ * controls for each member. Before she changes a role, removes a member or hands the group over,
+ * the list is replaced by a request to confirm (`confirm.tsx`).
  */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
@@ -47,10 +47,11 @@ export function MembersDialog({ group, peer, onClose }: GroupProps & Closable): 
             {controlsOf(person)}
           </li>
         ))}
-        {/* Only an owner's page finds out whether an invited person has come. */}
+        {/* Only an owner's page finds out whether an invited person has joined. */}
         {group.isOwner &&
           invitations.map(each => <Invited key={each.id} groupId={group.id} invitation={each} />)}
       </ul>
+      {/* `roster` is the id of the group's owner. A link without it has no owner. */}
       {group.invite.roster === undefined && <p>{words.hasNoOwner}</p>}
       {group.isOwner && members.length > 1 && (
         <button className='plain aside' onClick={() => setHandingOver(!isHandingOver)}>

@@ -11,7 +11,8 @@ import type { Namespace } from '../runtime/types.ts'
 const origin = 'https://objects.invalid'
 
 export function remoteNeighbour(albums: Namespace, id: string): Neighbour {
-  // A stub stays broken after a failure, so each call gets a new stub.
+  // `getByName` returns a *stub*, Cloudflare's client for one Durable Object. A stub stays broken
+  // after a failure, so each call gets a new one.
   const call = (...words: readonly (string | number)[]): Promise<Response> =>
     albums.getByName(id).fetch(new Request([origin, id, ...words].join('/')))
   return {

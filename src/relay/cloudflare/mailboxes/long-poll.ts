@@ -23,7 +23,8 @@ export async function longPoll(
   asUpgrade.headers.set('upgrade', 'websocket')
   const { webSocket } = await mailbox.fetch(asUpgrade)
   const pollEnd = new AbortController()
-  // A refused socket carries no reason, so the plain request is forwarded to get the refusal.
+  // If the mailbox refuses the socket, the Worker does not learn why. So it forwards the original
+  // HTTP request, and the mailbox's answer to that tells the viewer the reason.
   if (!webSocket || !(await listen(webSocket, knownDigest, pollEnd))) return mailbox.fetch(request)
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
   sendHeartbeats(writable.getWriter(), clock, pollEnd.signal)

@@ -1,16 +1,17 @@
 /**
  * The storage of one mailbox in its Durable Object, with its quotas and its expiry. A mailbox is a
  * group's log of encrypted *segments*. On Node.js, mailboxes lie in a bucket, which needs fencing
- * against a second process, and a recovery after a crash. This needs neither, because Cloudflare
- * runs one instance of an object, and SQLite has transactions.
+ * against a second process, and a recovery after a crash. Here neither is needed, because
+ * Cloudflare runs one instance of an object, and SQLite has transactions.
  *
  * The *ledger* is the one object that keeps the quotas of all mailboxes (`ledger-object.ts`). A
  * mailbox holds a *reservation* of bytes there, with some *headroom* beyond its size, and asks the
  * ledger only when it outgrows that reservation. The *payer* is the IP address against whose quota
  * the mailbox counts.
  *
- * `usesReserve` has nothing to do with a reservation. It marks an append that frees space, and that
- * may therefore exceed a limit a little.
+ * A segment's header has a flag with a similar name, `usesReserve`, which is unrelated to
+ * reservations. It marks an append that frees space, and that may therefore exceed a limit a
+ * little.
  */
 import type { AppendResult } from '../../../dynamo/ports/mailbox.ts'
 import type { SegmentHeader } from '../../../relay-formats/envelope.ts'
@@ -177,8 +178,9 @@ export class StoredMailbox implements SegmentStorage {
     const fitsReservation = storedBytesOf(change.after) <= record.reservation.bytes
     if (verdictAlone.shortage === undefined && fitsReservation) return record.reservation
     if (this.has()) return this.#ledger.reserve(record.id, change)
-    // This mailbox is new, and anybody can make up an id. The two writes below are billed, so a
-    // request that a quota refuses must not cause them. This first call therefore only asks.
+    // This mailbox is new, and anybody can make up an id. Writing the record and setting the alarm
+    // are both billed, so a request that a quota refuses must cause neither. So the ledger is first
+    // asked whether the change would fit, without reserving anything.
     const shortage = await this.#ledger.check(record.id, change)
     if (shortage !== null) return shortage
     // The alarm is set before the reservation. If this object crashes between the reservation and

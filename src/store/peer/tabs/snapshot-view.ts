@@ -1,6 +1,7 @@
 /**
- * Serves the reads of a first visit, which has no database yet (`first-visit.ts`). The records come
- * from a *snapshot*: the group's data, downloaded from its mailbox at a relay and held in memory.
+ * Serves reads when a device opens a group for the first time, and has no database yet
+ * (`first-visit.ts`). The records come from a *snapshot*: the group's data, downloaded from its
+ * mailbox at a relay and held in memory.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
@@ -15,6 +16,7 @@ import {
   type StoredRows
 } from '../../sync/local/stored-view.ts'
 
+/** An empty storage, which stands in for the database that does not exist yet. */
 export const noRows: StoredRows = {
   read: async keys => keys.map(() => undefined),
   async *scan() {
@@ -59,6 +61,7 @@ export class SnapshotView extends StoredView {
 
   #named(name: string): Confirmed | undefined {
     const record = this.#snapshot.records.get(name)
+    // `learnedMs` is the time at which the device got the record, and 0 stands for unknown.
     return record && { key: fromMapKey(name), record, learnedMs: 0 }
   }
 }

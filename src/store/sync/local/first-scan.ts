@@ -4,22 +4,23 @@
  * needs the same rows. So the scan leaves them here for a few seconds, and `stored-view.ts` takes a
  * list's rows from here instead of from the disk.
  *
- * A *name* is a key as a string. Once a row of a list has changed, that list is read from the disk
- * again.
+ * Once a row of a list has changed, that list is read from the disk again.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 /**
- * A list that does not fit within these bytes is read again. A list that the app watches already
- * gets more space than one that it may never show.
+ * Limits for the bytes that the scan has buffered, counted over all lists together. If a row takes
+ * that total over the limit, the row's list is dropped, and is later read from the disk. The higher
+ * limit applies to a list that the app already watches, since any other may never be shown.
  */
 const bytesMax = { watched: 128 * 1024 * 1024, other: 16 * 1024 * 1024 }
 /** A list that is shown later than this, after the index is complete, is read again too. */
 const retentionMs = 5000
 
 export interface ScannedRow {
+  /** The key as a string. */
   readonly name: string
   readonly key: Uint8Array
   readonly value: Uint8Array

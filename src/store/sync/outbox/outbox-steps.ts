@@ -4,8 +4,9 @@
  * and picks the members that it needs as its own type `Steps`.
  *
  * An *entry* is one write in the outbox, and its *row* is its stored form. A *dependent* write,
- * such as an app's action, waits for all work before it, and the *journal* logs those writes once
- * they are acknowledged.
+ * such as an app's action, waits for all work before it. The *journal* logs the dependent writes
+ * that were acknowledged, so that the device can send them again if the servers are restored from
+ * an older backup.
  */
 import type { Journal } from '../../extension/policy.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
@@ -33,16 +34,25 @@ export interface OutboxSteps {
   readonly journal: Journal | undefined
   /** True while the device checks whether a restore of the servers has lost this write. */
   mayBeLost(entry: OutboxEntry): boolean
-  /** The deduplication table for calls that a tab repeats. */
+  /**
+   * Remembers which write calls were executed. When another tab becomes the leader, each tab
+   * repeats its unanswered calls, and those must not write twice.
+   */
   readonly deduplication: DeduplicationTable
   readonly invariants: Invariants
-  /** True once the peer has begun to stop, so that nobody may hear of a failure any more. */
+  /**
+   * True once the peer has begun to stop. Its page may be closing, so a caller might never learn
+   * that a write has failed.
+   */
   isEnding(): boolean
   /** Why the outbox takes no more writes; `undefined` while it runs. */
   stopReason(): StoreError | undefined
   /** @throws `ERR_OUTBOX_FULL` unless one more write of this size fits */
   mustHaveCapacity(bytes: number): void
-  /** Drops the oldest delivered entries that are past their bound. */
+  /**
+   * The outbox keeps entries for a while after it has delivered them. This drops the oldest of
+   * those if they exceed the limit on their number or their bytes.
+   */
   forgetOldest(): void
   /** Calls `Outbox.onChange`. */
   notifyChange(): void
@@ -51,7 +61,7 @@ export interface OutboxSteps {
   /** Updates the entry's row and the local view. */
   storeAndShow(entry: OutboxEntry): void
   remove(entry: OutboxEntry): void
-  /** Lets `later`, which has seen `earlier`, take its place. */
+  /** Replaces `earlier` by `later`, a write of the same key whose context covers `earlier`. */
   replace(earlier: OutboxEntry, later: OutboxEntry): void
   /** Tells the local view that the owners have the write in this record. */
   confirm(key: Uint8Array, record: WholeRecord): void

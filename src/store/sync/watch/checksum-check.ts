@@ -13,8 +13,8 @@ import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
 /**
- * How long the checksums may differ before the list is read again. It doubles for as long as that
- * does not help.
+ * How long the checksums may differ before the list is read again. The wait doubles after each
+ * reset, until the checksums agree again.
  */
 const checkBackoff = { firstMs: 3000, longestMs: 600_000 } as const
 
