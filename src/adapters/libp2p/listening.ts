@@ -42,8 +42,9 @@ export async function listenOnAll(
 }
 
 /**
- * For an address with port 0, reuses the last run's port. Other members know that port, and need it
- * to find each other after a full restart. Rejects if there was none, or it is taken.
+ * For an address with port 0, which means any free port, listens on the last run's port. The other
+ * members remember this peer by that port. If all members restarted on new ports, none could find
+ * another. Rejects if no earlier port is known, or if it is taken.
  */
 async function listenOnEarlierPort(
   manager: TransportManager,

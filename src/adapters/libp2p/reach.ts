@@ -2,9 +2,10 @@
  * A *reach* says how well a peer is connected: directly (TCP or WebSockets), by WebRTC, through a
  * relay, or not at all.
  *
- * A server and a tab that find each other through a relay may establish WebRTC before the tab's
- * WebSocket opens. But a WebSocket is several times as fast, and has its own backpressure. So
- * WebRTC counts as final only if the other peer has no direct address.
+ * A peer keeps dialling another while a better reach is possible. A server and a tab that find each
+ * other through a relay may establish WebRTC before the tab's WebSocket opens. But a WebSocket is
+ * several times as fast, and has its own backpressure. So the dialling stops at WebRTC only if the
+ * other peer has no direct address.
  */
 import type { ConnectionInfo } from '../../dynamo/ports/network.ts'
 import type { ParsedAddress } from './addresses.ts'

@@ -21,6 +21,7 @@ export async function followList(
     try {
       for await (const page of peer.changes(list, { signal })) onPage(page)
     } catch (error) {
+      // The feed also fails when the peer has stopped, which is not worth a report.
       if (peer.stopped().snapshot() === undefined)
         dependencies.failed({ stage: 'store', action: undefined, error })
     }

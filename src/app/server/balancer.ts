@@ -4,8 +4,9 @@ import type { Server } from 'node:http'
 /** The shortest time for which a machine goes on serving requests after it is told to stop. */
 export const drainMsMin = 3000
 /**
- * The same time behind a balancer that makes health checks. Even at its fastest setting, Amazon's
- * stops routing to a machine only after two failed checks, which are five seconds apart.
+ * How long a machine goes on serving if its balancer makes health checks. Even at its fastest
+ * setting, Amazon's balancer routes to a machine until two checks have failed, which are five
+ * seconds apart.
  */
 const drainMsWithHealthChecks = 12_000
 /** If no health check has come for this long, the balancer is assumed to make none. */

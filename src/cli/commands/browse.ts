@@ -64,6 +64,8 @@ export const browseCommand: Command = {
     ]
   ],
   run: async (invocation, terminal) => {
+    // The peer page is served for `--join`, unless an invite is given or a flag asks for the
+    // console.
     const isPeer =
       invocation.has('join') &&
       !hasInvite(invocation, terminal) &&
@@ -152,8 +154,9 @@ async function serve(
   terminal: Terminal
 ): Promise<void> {
   const token = createToken()
-  // By default the port is new each time, so that no service worker of another app on localhost can
-  // answer for the page.
+  // By default the port is 0, which means a new one each time, so that no service worker of another
+  // app on localhost can answer for the page. The second 0 is where a search for a free port would
+  // begin, and is unused because a port is always given.
   const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, {
     routes: requireToken(token, answer)
   })

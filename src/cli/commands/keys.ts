@@ -61,8 +61,9 @@ export const keysCommand: Command = {
 }
 
 /**
- * Deleted keys are filtered out here, so the limit is passed to the peer only when they are
- * included.
+ * Returns the range to ask the peer for. The peer counts deleted keys towards a limit. Without
+ * `--deleted` this command skips those, and would print too few keys. So it then gives the peer no
+ * limit, and stops by itself.
  */
 function range(invocation: Invocation): KeyRange {
   const prefix = bytes(invocation, 'prefix')

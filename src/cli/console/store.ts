@@ -36,6 +36,10 @@ export function named(key: Uint8Array): Named {
   return { key: toBase64Url(key), list: list && textOf(list), id: textOf(item) }
 }
 
-/** True for the lists and keys of actions, sessions and teams, and for the logs of documents. */
+/**
+ * True for a list or key that the library keeps for itself: those of actions, sessions and teams,
+ * which begin with `@`, the lists with the edits of Yjs documents, and the lists with the
+ * forwarding addresses of moved entries.
+ */
 export const isInternal = (name: string): boolean =>
   /^@|:@yjs([.#]\w+)?$/.test(name) || isAddressList(name)

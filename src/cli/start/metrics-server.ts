@@ -54,6 +54,7 @@ export async function metricsServer(
     calls: {
       get: (...call) => requests.timed('get', () => untimed.get(...call)),
       put: (...call) => requests.timed('put', () => untimed.put(...call)),
+      // A delete writes a tombstone, so the metrics count it as a put.
       delete: (...call) => requests.timed('put', () => untimed.delete(...call))
     }
   }

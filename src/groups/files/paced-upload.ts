@@ -11,7 +11,10 @@ import type { Album } from '../../relay-formats/album-port.ts'
 
 /** The largest part is hashed and signed within a few milliseconds, also on a phone. */
 const partBytes = { least: 8 * 1024, first: 16 * 1024, most: 256 * 1024 } as const
-/** A part may take this much longer than three round trips, or it would not fill a fast network. */
+/**
+ * A part may take this much longer than three round trips. On a network with very short round
+ * trips, the parts would otherwise stay too small to use its bandwidth.
+ */
 const extraMs = 100
 
 export interface UploadSteps {

@@ -35,8 +35,9 @@ const none: readonly never[] = []
 
 /** The work of `useSession`, which `entry/session-react.ts` describes. */
 export function useSessionFrom(open: Open, options: PageOptions): SessionView {
-  // The session is opened in an effect. Setting this state renders the component again once it
-  // exists.
+  // The session is opened in an effect, and setting this state renders the component again once the
+  // session exists. The effect runs after every render, to take over the latest `headers` and
+  // `logOut`.
   const [, setOpened] = useState<Shared>()
   useEffect(() => {
     const shared = sessionOf(options) ?? sharedSession(open, options)

@@ -17,7 +17,8 @@ import { Mutex } from '../../store/support/mutex.ts'
  * peer's data, whether or not this run has used it.
  */
 export function keepIndexesIn(storageFolder: string, peer: Peer): void {
-  // An app may keep files of its own in the storage's folder, so the name must be the library's.
+  // An app may keep files of its own in the storage's folder. The name begins with `dynamesh`, so
+  // that `erase` does not delete a folder of the app.
   const folder = join(resolve(storageFolder), 'dynamesh-indexes')
   // The folder is deleted synchronously, because nothing awaits an event listener, and the indexes
   // must be gone when `peer.forget()` resolves.

@@ -9,10 +9,14 @@
 import { bytesOfName, hashedChunkBytes } from '../../relay-formats/album.ts'
 import type { Usage } from './quotas.ts'
 
+/**
+ * The first digits that an album's id can have. Each digit has its own folder of heads (`Head`).
+ */
 export const shards = '0123456789abcdef'
 
 export const headsPrefix = (id: string): string => `files/albums/${id.charAt(0)}/`
 export const dataPrefix = (id: string): string => `files/data/${id}/`
+/** Holds the pieces of unfinished uploads that do not fill a chunk yet. */
 export const partsPrefix = (id: string): string => `files/parts/${id}/`
 
 /**
@@ -40,8 +44,9 @@ export function headsIn(objects: readonly { readonly name: string }[]): Head[] {
 }
 
 /**
- * Returns the path of a chunk of a file, if `kind` is the chunk's index. `'base'` is the snapshot
- * with most entries of a large record, and `'statement'` is the members' last list of needed files.
+ * Returns the path of one of an album's data objects. `kind` is the index of a chunk of a file, or
+ * one of two words. `'base'` is a snapshot of a large record's entries, so that the head needs to
+ * hold only the changes since. `'statement'` is the members' last list of needed files.
  */
 export const dataPath = (id: string, stamp: string, kind: number | 'base' | 'statement'): string =>
   `${dataPrefix(id)}${stamp}.${kind}`

@@ -39,7 +39,9 @@ export const refusalStatuses = {
 
 export type HttpRefusal = keyof typeof refusalStatuses
 
-/** The member gets the message, and the operator gets the cause. */
+/**
+ * Makes a refusal. `message` is sent to the client, and `cause` is only for the relay's operator.
+ */
 export function httpRefusal(reason: HttpRefusal, message: string, cause?: unknown): StoreError {
   return new StoreError('ERR_MAILBOX', message, { cause, details: { reason } })
 }
@@ -49,7 +51,8 @@ export function jsonAnswer(status: number, fields: object): Answer {
 }
 
 /**
- * Without these headers, proxies would hold back a long poll's bytes to buffer or compress them.
+ * The headers of a long poll's answer. Without them, proxies would hold back its bytes to buffer or
+ * compress them. The content type is that of an event stream, which proxies pass on at once.
  */
 export const longPollHeaders = {
   'x-accel-buffering': 'no',

@@ -33,16 +33,20 @@ export interface SimulationStatistics {
 export interface SimulationResult {
   readonly ok: boolean
   readonly problems: readonly string[]
-  /** Peers at the start, and calls of clients. */
+  /** The number of peers at the start. */
   readonly peers: number
+  /** The number of calls that clients make. */
   readonly operations: number
   /** The faults of the schedule that happened, in order. */
   readonly schedule: readonly FiredFault<string>[]
-  /** The scheduled and message faults. Passing this as `only` replays the run. */
+  /**
+   * The faults of this run: those of the schedule by their numbers, and faults of messages, such as
+   * loss, by the name of their kind. Passing this as `only` replays the run.
+   */
   readonly selection: FaultSelection
   /** Lines of what happened; empty unless asked for. */
   readonly trace: readonly string[]
-  /** Equal for equal runs that kept a trace. */
+  /** Two runs with `trace: true` have the same fingerprint if the same things happened in them. */
   readonly fingerprint: string
   readonly statistics: SimulationStatistics
   /** The command that shows this run again. */

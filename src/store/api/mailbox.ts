@@ -23,8 +23,8 @@ export interface MailboxStatus {
 export interface MailboxCalls {
   /**
    * Deletes the group's data from its mailbox at each relay, after this device has fetched it. No
-   * member uploads anything from then on, and each device keeps its copy. Rejects with `ERR_MAILBOX`
-   * if a relay has not confirmed that.
+   * member uploads anything from then on, and each device keeps its copy. Rejects with
+   * `ERR_MAILBOX` if a relay has not confirmed the deletion.
    *
    * @example await peer.eraseMailbox()
    */

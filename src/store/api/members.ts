@@ -13,7 +13,9 @@ export interface MemberInfo {
   readonly weight: number
   readonly durable: boolean
   readonly zone: string | undefined
+  /** The id of its storage. Losing, cloning or restoring the storage makes a new one. */
   readonly replicaId: string
+  /** A counter that rises when the member comes back, for example after an eviction. */
   readonly incarnation: number
   readonly addresses: readonly string[]
   readonly connection: ConnectionInfo | undefined
@@ -79,8 +81,9 @@ export interface MoveSize {
 export interface ChangePlan extends RingChange {
   /** Peer ids that would join, those that were made up included. */
   readonly joining: readonly string[]
-  /** Members that would leave or be evicted, by their whole ids. */
+  /** The full peer ids of the members that would leave. */
   readonly leaving: readonly string[]
+  /** The full peer ids of the members that would be evicted. */
   readonly evicted: readonly string[]
   /** Members that would get another weight or zone, if the change names any. */
   readonly updated?: readonly string[]

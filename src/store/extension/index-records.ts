@@ -5,7 +5,10 @@
  */
 
 export interface RecordChange {
-  /** The change is made only if this record has this value. It is `undefined` for a missing one. */
+  /**
+   * The change is made only if the record `key` has this `value`. A `value` of `undefined` means
+   * that the record must be missing. Without `expected`, the change is always made.
+   */
   readonly expected?: readonly [key: string, value: string | undefined]
   /** The records whose keys begin with this text are deleted first. */
   readonly clearedPrefix?: string | undefined

@@ -1,8 +1,9 @@
 /**
- * Reads a manifest of LevelDB: which tables and logs a database consists of.
+ * Reads a manifest of LevelDB, which says which tables and write-ahead logs a database consists of.
  *
- * A manifest is a log of changes (see level-log.ts), each a list of tags with their values
- * (`db/version_edit.cc` of LevelDB).
+ * A manifest is a sequence of changes, stored in the same file format as a write-ahead log
+ * (`level-log.ts`). Each change is a list of tags with their values (`db/version_edit.cc` of
+ * LevelDB).
  */
 import { FieldReader } from './level-fields.ts'
 import { endsAt, logBlockBytes, readRun } from './level-log.ts'
@@ -22,7 +23,7 @@ const Tag = {
 export interface Manifest {
   /** The size of each table in bytes, by the table's file number. */
   readonly tables: ReadonlyMap<number, number>
-  /** Number of the first log that is still needed, 0 for none. */
+  /** The file number of the first write-ahead log that is still needed, or 0 for none. */
   readonly log: number
   /** The offset in the manifest's file up to which it was read. */
   readonly end: number

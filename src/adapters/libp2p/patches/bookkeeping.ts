@@ -1,6 +1,6 @@
 /**
- * Disables work that libp2p does for each connection. It would slow down a server with a thousand
- * tabs, and the start of a page.
+ * Disables work that libp2p does for each connection. That work would slow down a server with a
+ * thousand tabs, and the start of a page.
  */
 import type { ComponentLogger, Logger, PeerStore } from '@libp2p/interface'
 import type { ConnectionManager } from '@libp2p/interface-internal'
@@ -14,8 +14,9 @@ interface Components {
 
 /**
  * Returns the settings of the libp2p node that save this work. The two `services` only patch the
- * components that libp2p passes to them, and return an empty object. Unless libp2p is being
- * debugged, it also gets a silent logger, because it makes two dozen loggers for each connection.
+ * components that libp2p passes to them, and return an empty object. libp2p also makes two dozen
+ * loggers for each connection, so unless it is being debugged, one silent logger stands in for them
+ * all.
  */
 export function lessBookkeeping(isDebugged: boolean): NonNullable<Transports['settings']> {
   return {

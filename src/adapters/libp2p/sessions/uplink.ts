@@ -8,7 +8,8 @@
  * packet needs a *turn* to send, and there are only a few turns at a time. A lane with a larger
  * window has met no queue, and waits for nobody.
  *
- * Every ten seconds, no new turn is given until all turns have ended. That *drains* the link.
+ * Every ten seconds, no new turn is given until all turns have ended. That *drains* the link, so
+ * that the next lane can measure its round trip without a queue.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 
@@ -40,7 +41,11 @@ export class Uplink {
     this.busyLanes = busyLanes
   }
 
-  /** True if no other lane has packets in flight, so that a delay is not of this peer's making. */
+  /**
+   * True if no other lane has packets in flight, so that this lane's packet queues behind none of
+   * them. A lane that writes without a turn does not report when it is done, so its packets are
+   * taken to be in flight for `turnMsMax`.
+   */
   isAlone(lane: Wake): boolean {
     const isQuiet = this.clock.monotonicMs() - this.#bypassedMs > turnMsMax
     return isQuiet && this.#turns.size === 1 && this.#turns.has(lane)

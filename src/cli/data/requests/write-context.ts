@@ -42,8 +42,9 @@ export async function writeContext(
 }
 
 /**
- * The write proceeds even if the key cannot be read. It then becomes a sibling of any existing
- * value.
+ * Reads the key, or resolves to `undefined` if no peer that knows the key can be reached. The write
+ * then goes ahead without a context, and becomes a sibling of any existing value. Any other failure
+ * of the read is thrown.
  */
 async function readIfKnown(
   invocation: Invocation,

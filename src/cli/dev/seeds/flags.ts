@@ -1,4 +1,7 @@
-/** The flags of every command that runs seeds. `plan.ts` reads them. */
+/**
+ * The flags of every command that runs simulations. A *seed* is the number from which one simulated
+ * run draws all its randomness. `plan.ts` reads the flags.
+ */
 import { faultKinds, placementKinds } from '../../../simulation/faults/fault-kinds.ts'
 import type { Flags } from '../../shell/invocation/command.ts'
 import { commonFlags } from '../../shell/invocation/shared-flags.ts'

@@ -21,8 +21,8 @@ export interface TerminalLogger {
 export type WarningSink = (text: string, message: string, details: Details) => void
 
 /**
- * Different warnings that are remembered; past it the oldest is forgotten, and may be printed
- * again.
+ * How many different warnings are remembered as printed. Beyond this number the oldest is
+ * forgotten, and may be printed again.
  */
 const warningsMax = 256
 

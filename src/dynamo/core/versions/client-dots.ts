@@ -1,6 +1,7 @@
 /**
- * Lets an owner check that a write was versioned by the client that sends it. Clients are not
- * trusted, and writes are not signed.
+ * Lets an owner check that a client has made the dots in a record that it hands in. Usually an
+ * owner gives a put its dot, but a client may also send records that have dots already, such as
+ * those of its backup. Clients are not trusted, and writes are not signed.
  *
  * A *dot* names one write by an actor and a counter (`dot.ts`). An actor id begins with the
  * *minting id* of the peer that made the dot. If the client Ada could hand in a write under a dot
@@ -8,8 +9,9 @@
  * minting id contains a hash of its peer id, which the owners verify
  * (`dynamo/protocol/access/client-requests.ts`).
  *
- * A client may also claim to have read a write that the coordinator does not know. Such a write is
- * recorded with a placeholder dot, and is called *unconfirmed*.
+ * A client may also claim to have read a write that the coordinator does not know. The coordinator
+ * cannot trust the dot that the client names for that write. So it records the write with a
+ * placeholder dot, and the write is called *unconfirmed*.
  */
 import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'

@@ -30,9 +30,10 @@ export function withoutDuplicates(
 ): StoredRecord {
   if (merged === copy || merged.siblings.length < 2) return merged
   const shown = new Set(maximalSiblings(merged).map(({ request }) => request))
-  // A late duplicate is new to the copy, and its request was superseded there. Also, it must not
-  // have superseded any of the copy's siblings itself. (`writeOf` finds a request among a record's
-  // siblings, or among the writes that they list as superseded.)
+  // A sibling is a late duplicate if three things hold. The copy has not seen its dot. The copy has
+  // superseded another dot of its request. And it neither repeats nor supersedes a sibling that the
+  // copy still holds, for then it would be that sibling's replacement, and must stay. (`writeOf`
+  // finds a request among a record's siblings, or among the writes that they list as superseded.)
   const isLateDuplicate = (sibling: Sibling): boolean =>
     !covers(copy.context, sibling.dot) &&
     wasSuperseded(sibling) &&
@@ -41,9 +42,10 @@ export function withoutDuplicates(
     sibling => shown.has(sibling.request) && !isLateDuplicate(sibling)
   )
   if (siblings.length === merged.siblings.length) return merged
-  // A caller may retry a request with a newer context. The second dot has then superseded values
-  // that the first has not, and dropping it would lose them without a successor. So duplicates are
-  // dropped only if each sibling of the copy is still there, or is named by one that is.
+  // Ada may retry her put with a newer context, which also covers Cy's "green". Her second dot then
+  // supersedes "green", and her first does not. If the second dot were dropped, "green" would be
+  // gone too, although no remaining value has replaced it. So duplicates are dropped only if each
+  // sibling of the copy either remains, or is listed as superseded by a sibling that remains.
   const deduplicated = { context: merged.context, siblings }
   const isSafe =
     siblings.length > 0 && copy.siblings.every(({ request }) => writeOf(deduplicated, request))

@@ -18,8 +18,8 @@ export const flow = { window: 16_000, acknowledged: 4000 } as const
 
 /**
  * The approximate bytes of a batch. An entry has a participant's published state, `said`. It also
- * has her ids, `who`, if she is new to the reader. A fixed cost per batch also limits the number of
- * small batches in flight.
+ * has her ids, `who`, if she is new to the reader. Each batch costs 1000 more, so that the window
+ * also limits the number of small batches in flight.
  */
 export function costOf({ entries }: RoomChanges): number {
   return entries.reduce(
@@ -30,7 +30,7 @@ export function costOf({ entries }: RoomChanges): number {
 
 /**
  * Returns the entry that tells readers that a participant has timed out. `slot` is the
- * participant's short id in the room (`room-log.ts`).
+ * participant's short id in the room (`room-log.ts`), and version 0 means that she has gone.
  */
 export function expiredEntry(slot: number): RoomChanges['entries'][number] {
   return { slot, version: 0, said: new Uint8Array(), isRelayed: false, who: undefined }

@@ -4,9 +4,10 @@
  * the entry point for all rooms of a peer. Nothing is stored, and no quorum is asked.
  *
  * A room lives in the memory of a *host*, which is the first owner of its key that can be reached
- * (`hosts.ts`). Visitors hold leases there (`visited-room.ts`, `room-link.ts`). The host passes no
- * renewal of a lease on. It sends everybody only the changes, such as a moved cursor
- * (`hosted-room.ts`, `room-readers.ts`).
+ * (`hosts.ts`). Each visitor holds a lease there, and drops out of the room unless her peer keeps
+ * renewing it (`visited-room.ts`, `room-link.ts`). The host tells the others only of changes, such
+ * as a moved cursor, and not of renewals (`hosted-room.ts`, `room-readers.ts`). So an idle visitor
+ * costs the same, however large the room is.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'

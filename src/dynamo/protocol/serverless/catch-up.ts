@@ -60,7 +60,9 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
     if (rings !== digestOfBoth(routing.rings()) || queriedAtMs === undefined) return
     this.#pending.delete(from)
     this.#completeAtMs.set(from, queriedAtMs)
-    // The other members had to postpone their Merkle exchanges while the first one was sending.
+    // A full replica takes its copies from one member at a time. While Cy downloads from Ada, she
+    // tells Ben to try later, and Ben backs off. So when her first download ends, she queries the
+    // remaining members at once, which ends their backoff.
     if (!this.hasCompleted && this.isUnderWay) this.#timer.after(0)
     this.hasCompleted ||= routing.ring().isMember(from)
   }
@@ -69,6 +71,8 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
     const { routing } = this.dependencies
     const rings = digestOfBoth(routing.rings())
     for (const peer of this.#pending.keys()) {
+      // `refill` counts the long absences after which a peer may have dropped copies, and needs
+      // them again (`../handoff/completion.ts`). A catch-up always sends 0.
       if (routing.isReachable(peer))
         this.io.send(peer, { type: 'transfer-query', rings, refill: 0 })
       else this.#pending.delete(peer)

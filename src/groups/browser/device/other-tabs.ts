@@ -8,16 +8,17 @@ import { realEnvironment } from '../../../store/support/environment.ts'
 import { pause } from '../../../store/support/pause.ts'
 
 /**
- * How long a tab has to answer the ping. If the tab is only busy and answers late, no harm is done:
- * the asking tab then shares that tab's peer.
+ * How long a tab has to answer the ping. A busy tab may answer too late, and the asking tab then
+ * opens the group itself. That does no harm: the tabs of a site share one peer, so the asking tab
+ * uses the busy tab's peer.
  */
 const answerMsMax = 2000
 
 /**
  * The tabs that share a peer greet each other with the version of their release, so that the newest
- * release runs the peer (`election.ts`). The running tab answers a `hello` with an older version
- * than its own, and keeps its peer. So a `hello` with the oldest possible version always gets an
- * answer and changes nothing, which makes it a ping.
+ * release runs the peer (`election.ts`). When the running tab gets a `hello` from an older release,
+ * it answers with its own version, and keeps its peer. So a `hello` with the oldest possible
+ * version always gets an answer and changes nothing, which makes it a ping.
  */
 const ping = { type: 'hello', version: '0.0.0' } as const
 

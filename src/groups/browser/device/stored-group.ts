@@ -63,6 +63,8 @@ export async function storedProgress(
       clusterLabel && !textOf(clusterLabel)?.includes(JSON.stringify(record.invite.cluster))
     const dirty = dirtyBitsOf(hasOldLabel ? new Uint8Array(0) : unshared)
     const synced = syncedRow.decode(syncedBytes)
+    // The device that founded the group has nothing to download. For any other device, the row
+    // `synced` says whether it has ever held all of the group's data.
     const hasHadFullSync = record.isFounder || (synced !== undefined && hasBeenWhole(synced))
     return {
       // The row `awaited` is there while the first download has yet to bring all of the group.

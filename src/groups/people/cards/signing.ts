@@ -25,15 +25,18 @@ export interface Signatures {
 }
 
 export interface Signer {
-  /** The id of the person's current key. `GroupPeople.personOf` finds her by it for good. */
+  /**
+   * The id of the person's current key. `GroupPeople.personOf` finds her by this id, even after she
+   * has replaced the key.
+   */
   readonly id: string
   readonly sign: (bytes: Uint8Array) => Promise<Uint8Array>
 }
 
 export interface GroupSigning extends Pick<Signatures, 'verify'> {
   /**
-   * The group's id for all members, which outlasts new links, handovers and changes of relay. A
-   * statement that contains it cannot be carried into another group.
+   * An id of the group that is the same for all members. It stays when the group gets a new link, a
+   * new owner or other relays. A signed text that contains it is valid in no other group.
    */
   readonly origin: string
   /**

@@ -1,8 +1,9 @@
 /**
- * Tells which of a removed person's entries have reached the group. The group's old *mailbox*, its
- * log of encrypted *segments* at a relay, is erased by then. So this reads what her device has
- * stored about that mailbox: a checkpoint with the segments' names, and a manifest of each
- * segment's entries (`store/mailbox/member/known-mailbox.ts`).
+ * Tells which of a removed person's entries have reached the group. Her device cannot ask the
+ * relay, because the group's old *mailbox*, its log of encrypted *segments*, is erased there by
+ * then. So this reads what her device last stored about that mailbox: a checkpoint with the
+ * segments' names, and a manifest of each segment's entries
+ * (`store/mailbox/member/known-mailbox.ts`).
  *
  * An acknowledged upload does not prove that the group has an entry. To remove Cy, Ada downloads
  * the mailbox, and then announces a new invite link, which has a new mailbox. If Cy uploads between
@@ -16,8 +17,8 @@ import { decodeManifest } from '../../../store/mailbox/member/manifest.ts'
 
 export interface UploadedEntries {
   /**
-   * False if the device knows the contents of no mailbox. That is the case, for example, once the
-   * device has noticed that the mailbox was erased.
+   * False if the device knows the contents of no mailbox. For example, a device that has synced
+   * with the mailbox after its erasure has a checkpoint only of the erased mailbox.
    */
   readonly isKnown: boolean
   /**
@@ -36,6 +37,7 @@ export function uploadedEntriesIn(
     // A checkpoint's row is named after its mailbox. The names of all other rows have a suffix.
     const isCheckpoint = /^[\da-f]+$/.test(mailbox)
     const checkpoint = isCheckpoint ? checkpointRow.decode(row) : undefined
+    // This skips all other rows, and the checkpoint of a mailbox that is erased or has no segment.
     if (checkpoint?.summary?.isErased !== false) continue
     isKnown = true
     // This is the newest settled segment. Names sort in the order in which segments were written.

@@ -2,11 +2,13 @@
  * Merges the rosters of one invite link. A *roster* is the owners' signed list of a group's people
  * and invitations, and usually announces a new link (`roster.ts`).
  *
- * Inviting Cy should not move the whole group to a new link. So Ada signs an *amendment*: a further
- * roster for the same link. Only format 2 of the roster, which has roles and invitations, can be
- * amended. An amendment only adds people, adds invitations, or ends invitations. So the rosters of
- * one link merge by union, like a grow-only set. If a relay loses Ada's amendment, and Ben then
- * writes another, a device that has seen both keeps both.
+ * A new link makes every member move to it, which is needed to shut somebody out, but not to invite
+ * Cy. So to invite her, Ada signs an *amendment*: a further roster for the same link. Only format 2
+ * of the roster, which has roles and invitations, can be amended.
+ *
+ * An amendment only adds people, adds invitations, or ends invitations. So the rosters of one link
+ * merge by union, like a grow-only set. If a relay loses Ada's amendment, and Ben then writes
+ * another, a device that has seen both keeps both.
  */
 import type { InvitationEntry, Roster, RosterTwo } from './roster.ts'
 

@@ -66,6 +66,10 @@ export class SpillingRows implements RowMap {
 /** A key may have a zero byte, at which SQLite would end a text. */
 const bytesOf = (key: string): Uint8Array => Buffer.from(key, 'latin1')
 
+/**
+ * The rows in SQLite. They need not outlast the process, so all writes share one transaction that
+ * is never committed. `clear` closes the database, which deletes it, so it must be the last call.
+ */
 class StoredRows implements RowMap {
   readonly #database: DatabaseSync
   readonly #sql: Readonly<Record<'get' | 'set' | 'delete' | 'all', StatementSync>>

@@ -8,15 +8,21 @@
  */
 
 export interface Route {
+  /** The path before `/mailboxes/`. The caller compares it with the relay's own path. */
   readonly base: string
   readonly id: string
-  /** The name of a segment, `progress` or `push`. It is `undefined` for the mailbox itself. */
+  /**
+   * The name of a segment, or one of two special names: `progress` asks how many bytes of an upload
+   * have arrived, and `push` is the route for Web Push. It is `undefined` for the mailbox itself.
+   */
   readonly name: string | undefined
   /** The first byte of the segment that is asked for. */
   readonly offset: number
   /**
-   * True if the request may get a segment that a later append has just replaced, and that the relay
-   * still has in memory. Only a request with `from` may, because other clients expect status 410.
+   * An upload of a new segment can replace older segments. A request for a replaced segment
+   * normally gets status 410 (Gone). If this is true, it gets the segment as long as the relay
+   * still has it in memory. A client opts in by sending `from`, because clients that do not send it
+   * expect the 410.
    */
   readonly takesReplaced: boolean
   readonly knownDigest: string

@@ -32,8 +32,10 @@ export interface Handover {
 /**
  * Returns the *seal* of a first visit: the key of the MAC that authenticates the contexts which the
  * page gives to the app with its rows. Every peer with a mailbox accepts this seal too, so the app
- * can write with such a context. The page cannot use the cluster's usual seal. That derives from an
- * Ed25519 signature, and Safari's WebCrypto randomizes those.
+ * can write with such a context.
+ *
+ * The page cannot compute the cluster's usual seal, which derives from an Ed25519 signature.
+ * Safari's WebCrypto randomizes such signatures, so the page would get another key than the peers.
  */
 export function firstVisitSeal({
   cluster,

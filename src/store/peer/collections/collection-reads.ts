@@ -74,12 +74,18 @@ export function checkedId(id: unknown): string {
 
 /**
  * What a read gives in place of its context if a sibling could not be decrypted. A write with the
- * real context would replace that sibling, which the caller has never seen. This is no valid token,
- * so a write also refuses a copy of it, which `usableContext` would not recognise.
+ * real context would replace that sibling, which the caller has never seen.
+ *
+ * `usableContext` recognises this very object, and refuses the write with a helpful error. It does
+ * not recognise a clone. But the one byte is no valid context token, so a write with a clone fails
+ * too.
  */
 export const withheldContext: Context = Uint8Array.of(0)
 
-/** The siblings that a codec's entry was read with, by the context of that read. */
+/**
+ * For each context that a read has given out, the siblings of that read. A context is opaque in
+ * this tab, so a put looks up here which siblings it replaces. Reads of data types are left out.
+ */
 export const siblingsRead: WeakMap<object, readonly SiblingInfo[]> = new WeakMap()
 
 export function usableContext(context: ContextInput): ContextInput {
@@ -108,6 +114,9 @@ export function collectionReads<Value>(
   formats: Formats<Value>,
   isDataType = false
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
+  // A group deletes the files that no entry refers to, and finds the references by logging what the
+  // app reads (`../../support/read-log.ts`). A value that has lost a conflict may refer to a file
+  // too. So while such a log is open, `logged` adds the losing values of a read to it.
   const logged = <Read extends Pick<Entry<Value>, 'conflicts'>>(read: Read): Read => {
     if (read.conflicts !== undefined)
       for (const { value } of allConflicts(read.conflicts)) readLogs.get(peer)?.losers.push(value)
@@ -147,6 +156,8 @@ export function collectionReads<Value>(
   }
   const entries = async (call: string, options?: EntriesOptions): Promise<Entries<Value>> => {
     const first = checkRange(list, options, call)
+    // Each page is asked for with the bounds of the first. Offline, the peer can then tell whether
+    // the cached pages are complete as one range, and not just each by itself.
     const firstPage = first.firstPage ?? { from: first.from, to: first.to }
     const read: Decoded<Entry<Value>, Unreadable>[] = []
     let next: Uint8Array | undefined
@@ -191,8 +202,9 @@ export function collectionReads<Value>(
       rendered && isShownAlone(rendered) ? rendered : undefined
     const firstRows = unmergedRows()
     /**
-     * The rows that were last shown, if they came from the peer. Only those are compared, because
-     * replacing the rendered rows with the peer's does not mean that the list has changed.
+     * The rows that were last shown, if they came from the peer. `onShown` records a change of the
+     * list only when rows from the peer replace other rows from the peer. The step from the
+     * rendered rows to the peer's first rows is no change of the list.
      */
     let lastPeerRows: unknown
     return {

@@ -39,8 +39,8 @@ export class Invariants implements Asserting {
   }
 
   /**
-   * Handles an error of work that no caller awaits. A broken invariant has been reported already,
-   * and any other error is rethrown.
+   * Handles an error of work that no caller awaits. While the outbox runs, the error is rethrown.
+   * Once it has halted, the error is dropped, because the cause of the halt has been reported.
    */
   rethrowUnlessBroken(error: unknown): void {
     if (this.broken === undefined) throw error

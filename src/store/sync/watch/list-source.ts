@@ -1,8 +1,11 @@
 /**
- * A *source* is what keeps the watch of a list up to date. It is the change feed of an owner
- * (`list-follower.ts`), or with full replication this peer's own replica (`replica-source.ts`). A
- * *window* is the result of one live query on the list (`range-window.ts`), and a *span* is an
- * interval of keys.
+ * The interface between the watch of a list and its *source*, which delivers the list's changes to
+ * it. The source is the change feed of an owner (`list-follower.ts`), or with full replication this
+ * peer's own replica (`replica-source.ts`).
+ *
+ * A *window* is the result of one live query on the list (`range-window.ts`). When a window lacks
+ * items, the source reads them, which *fills* the window. A *span* is an interval of keys, and an
+ * item's `name` is its key as a string.
  */
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { WindowFeed } from './range-window.ts'
@@ -13,13 +16,15 @@ export interface ListSource extends WindowFeed {
   readonly followsWholeList: boolean
   /** True during a read of the owners that fills a window. */
   readonly isFilling: boolean
-  /** True if the disk lacks an item that the source has brought. */
+  /** True if the disk lacks an item that the source has delivered. */
   readonly hasLostCopies: boolean
-  /** True while the source would bring a change of this item, and has missed none. */
+  /** True while the source would deliver a change of this item, and has missed none. */
   isCurrent(name: string): boolean
   /**
-   * Called when a read has brought this item. Returns true if the source has made that read to fill
-   * a window, so that the record counts as if the source had brought it.
+   * The watch calls this when a read of the owners has returned this item. A read that finds
+   * something new may mean that the feed has missed a change. But that is not so if the source
+   * itself is reading the item to fill a window. In that case this returns true, and the watch
+   * treats the record like one from the feed.
    */
   isFilledBy(name: string): boolean
   /** Called when the windows or their items have changed. */
@@ -45,10 +50,10 @@ export interface SourceDependencies {
   readonly missingSpan: () => MissingSpan | undefined
   readonly belongsInMemory: (name: string) => boolean
   /**
-   * Called when the source has brought this record. `isUnproven` is true if the record is from a
-   * replica that may lag.
+   * The source calls this for each record that it delivers. `isUnproven` is true if the record is
+   * from a replica that may lag.
    */
   readonly itemReceived: (key: Uint8Array, record: WholeRecord, isUnproven: boolean) => void
-  /** Called when it has changed which items the source is up to date on (`isCurrent`). */
+  /** The source calls this when `isCurrent` may give another answer for some item. */
   readonly changed: () => void
 }
