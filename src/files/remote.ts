@@ -2,6 +2,7 @@
  * The port for the *remote*, which is the place to which a device sends its files. It is
  * implemented for an app's file server, the *handler* (`app/files/handler-remote.ts`), and for a
  * group's relays (`groups/files/album-remote.ts`). A *row* is the device's metadata of one file.
+ * The signal `ended` cancels a call.
  */
 import { assert } from '../dynamo/core/errors.ts'
 import type { Row } from './device.ts'
@@ -41,13 +42,19 @@ export type OnPart = (part: Uint8Array<ArrayBuffer>) => Promise<void>
  * was deleted. With a catalog, a device also copies, deletes and revalidates its files.
  */
 export interface Catalog {
-  /** Asks whether the remote has a file of this user. Rejects if it would refuse the upload. */
+  /**
+   * Asks whether the remote has a file that this device's user has added. Rejects if the remote
+   * would refuse an upload of that file.
+   */
   stateOfOwn(row: Row, ended: AbortSignal): Promise<FileState>
   /** Asks whether the remote has a file of any user. */
   state(path: string, ended: AbortSignal): Promise<FileState>
   /** Like `state`, and also tells whether the device's user may still read the file. */
   stateForUser(path: string, ended: AbortSignal): Promise<FileState>
-  /** Copies `row.from` to `row.path`. A handler that knows no copies answers "not stored". */
+  /**
+   * Copies `row.from` to `row.path`. A handler that does not support copying answers with
+   * `isStored: false`.
+   */
   copy(row: Row, ended: AbortSignal): Promise<FileState>
   delete(path: string, ended: AbortSignal): Promise<FileState>
   /** Frees the reserved space of an unfinished upload at once. The remote does so later anyway. */
@@ -56,7 +63,10 @@ export interface Catalog {
   publicUrl(file: FileReference): string
 }
 
-/** What the remote has of a file. A file with a tombstone counts as stored. */
+/**
+ * What the remote has of a file. For a deleted file it stores a tombstone, and then both `isStored`
+ * and `isDeleted` are true.
+ */
 export interface FileState {
   readonly isStored: boolean
   readonly isDeleted?: boolean

@@ -34,8 +34,9 @@ export async function atomicWrite(
   }: AtomicWriteOptions = {}
 ): Promise<void> {
   try {
-    // The draft is opened before `content` is read. A write stream that opened it by itself might
-    // do so only after `content` has failed and `finally` has run, and the draft would stay.
+    // The draft is opened here, and not by a write stream, which opens its file in the background.
+    // If `content` failed at once, such a stream might create the draft after the cleanup below,
+    // and the draft would stay on the disk.
     await writeAndClose(await open(draft, 'wx', mode), content)
     await publish(draft, target)
     await syncFolder(dirname(target))

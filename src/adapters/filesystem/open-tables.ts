@@ -1,7 +1,7 @@
 /**
  * Chooses how many table files LevelDB keeps open. It maps each open table into memory, and by
  * default it keeps 1,000 tables of 2 MB open. So the resident memory of a server would grow with
- * its data, far past the size of a small machine, and a supervisor that watches that figure would
+ * its data, far past the size of a small machine, and a supervisor that watches its memory would
  * restart the server.
  */
 import process from 'node:process'

@@ -5,7 +5,7 @@
  *
  * Most frames are messages of the store, which this layer does not look into. The others control
  * the stream: the hello exchange, credit, heartbeats and the goodbye. Their bodies are protobuf
- * fields, given beside each kind.
+ * fields, which are given beside each kind as `name = field number`.
  */
 
 /** Kinds of frames by their number on the wire. */
@@ -28,14 +28,16 @@ export const FrameKind = {
   /** Heartbeat request. No body. */
   ping: 5,
   /**
-   * Heartbeat reply. No body. Between `hello` and `admit` it instead offers *pacing*, which is a
-   * congestion window for each stream. The offer is not a field of the hello, because earlier
-   * releases would refuse a new field, while they ignore a pong there.
+   * Heartbeat reply. No body.
+   *
+   * A pong that is sent between `hello` and `admit` has another meaning: its sender offers
+   * *pacing*, which is a congestion window for each stream. Earlier releases ignore a pong there,
+   * whereas they would refuse a hello with a new field.
    */
   pong: 6,
   /** Announces a clean close. No body. The last frame of its direction. */
   goodbye: 7,
-  /** A part of a large message, in order; other frames may come in between. */
+  /** A part of one large message. The parts come in order, and other frames may come in between. */
   part: 8,
   /** The last part. */
   lastPart: 9,

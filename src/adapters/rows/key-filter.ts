@@ -36,7 +36,10 @@ function hashOf(key: Uint8Array): number {
   return mix(hash) | 0
 }
 
-/** Returns a key's four bits in its word. A shift uses only the low five bits of its count. */
+/**
+ * Returns the mask of the four bits that a key sets in its word. Each bit is chosen by another five
+ * bits of `places`. They need no `& 31`, because `<<` uses only the low five bits of its count.
+ */
 function bitsOf(hash: number): number {
   const places = mix(hash)
   return (1 << places) | (1 << (places >>> 5)) | (1 << (places >>> 10)) | (1 << (places >>> 15))

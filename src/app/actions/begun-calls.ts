@@ -1,9 +1,10 @@
 /**
- * A task group, which tracks the asynchronous calls that one run of an action's `decide` or `apply`
- * has begun. Those two are the app's functions that accept an action and carry it out, and the
- * calls are their *steps*, such as an `update` of an entry. The run waits for the calls that the
- * app has not awaited, and fails if any of them fails. A failed run is repeated, and skips the
- * steps that are done.
+ * An app defines an action by two functions: `decide` accepts it, and `apply` carries it out. They
+ * make asynchronous calls, the *steps*, such as an `update` of an entry.
+ *
+ * A task group tracks the calls that one run of such a function has begun. The run waits also for
+ * the calls that the app has not awaited, and fails if any call fails. A failed run is repeated,
+ * and skips the steps that are done.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 
@@ -18,9 +19,10 @@ export class TaskGroup {
   }
 
   /**
-   * Begins a call. After a failure, all later calls fail with it. Say that an `update` adds 1 to a
-   * counter, and times out although it was stored. If the app caught the error and called `update`
-   * again, that would count as a new step, and add 1 twice.
+   * Begins a call. Once a call has failed, all later calls reject with the same error, and do not
+   * begin. Say that an `update` adds 1 to a counter, and times out although it was stored. If the
+   * app caught the error and called `update` again, that would count as a new step, and add 1
+   * twice.
    */
   add<Result>(begin: () => Promise<Result>): Promise<Result> {
     if (this.#failed !== undefined) return this.#failed
@@ -64,7 +66,7 @@ export class TaskGroup {
     await Promise.all(this.#calls)
   }
 
-  /** Ends the run, so that any call which it still makes fails. */
+  /** Ends the run. The app's function may still be running, and each further call of it fails. */
   close(cause: unknown): void {
     const message = 'This run of apply has failed or taken too long. The next one makes this call.'
     this.#failed ??= Promise.reject(new StoreError('ERR_ABORTED', message, { cause }))

@@ -10,7 +10,10 @@ import { smallBytesMax, type Admission } from './request-limiter.ts'
 import { HttpError } from './failures.ts'
 import { faultsIn, placeOf, type JsonFault } from '../runtime/json-faults.ts'
 
-/** `hold` charges a large body to the user's memory limit, and throws if that is reached. */
+/**
+ * For a large body, `hold` is told how many bytes to reserve of the user's memory limit, and throws
+ * if that is reached. It sets the request's total, so repeating it for each chunk reserves no more.
+ */
 export async function readBody(
   request: Request,
   timeoutMs: number,
@@ -66,8 +69,10 @@ function refusalOf(fault: JsonFault, place: string): StoreError {
  * original shows the place.
  */
 function placeOfBadByte(body: Uint8Array): string {
+  // `ignoreBOM` keeps a byte order mark in the text, so that the offsets match the body's.
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
   const sameBytes = utf8(decoder.decode(body)).findIndex((byte, index) => byte !== body[index])
+  // With `stream`, an unfinished character at the end is left out, and does not become U+FFFD.
   const before = decoder.decode(body.subarray(0, sameBytes), { stream: true })
   return placeOf(before, before.length)
 }

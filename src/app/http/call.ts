@@ -2,10 +2,13 @@
  * The object that a route of the HTTP handler gets for one request. `handler.ts` builds it, once
  * the request has passed the login and the rate limits.
  *
- * It also has the calls by which a route keeps within the server's memory. Those of `Admission`
- * count the request's work and bytes against its user's limits (`request-limiter.ts`). A *read
- * permit* limits how many reads begin at a time, because the size of a result shows only once it is
- * in memory. A *weight* estimates the heap that a decoded value takes (`weights.ts`).
+ * A route keeps within the server's memory by three means:
+ *
+ * - The methods inherited from `Admission` count the request's work and bytes against its user's
+ *   limits (`request-limiter.ts`).
+ * - `withReadPermit` limits how many reads begin at a time, because the size of a result shows only
+ *   once it is in memory.
+ * - `decoding` reserves heap for decoded values. Their *weight* estimates how much (`weights.ts`).
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -30,7 +33,10 @@ export interface Call extends Omit<Admission, 'end'> {
   adding<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result>
   /** Runs a read whose size is not known yet, once it has a permit. */
   withReadPermit<Result>(read: () => Promise<Result>): Promise<Result>
-  /** Makes a write that keeps decoded values of this weight, when the heap has space for them. */
+  /**
+   * For a write that holds decoded values in memory. Waits until the heap has space for their
+   * `weight`, and reserves that space until `write` has ended.
+   */
   decoding<Result>(weight: number, write: () => Promise<Result>): Promise<Result>
   /** Tells the application of a stored value that cannot be shown, once for each version. */
   reportHidden(item: Pick<RangeEntry, 'key' | 'siblings'>, error: StoreError): void

@@ -10,10 +10,11 @@ import { faultsIn } from '../runtime/json-faults.ts'
 import { notShown } from './rows.ts'
 
 /**
- * Returns the same options, with a codec that refuses a value with a rounded number. A data type
- * has no codec and needs no such check, because only JavaScript writes it. An encrypted codec has
- * the fields `wrap` and `inner`, and the check goes around its inner codec, which sees the
- * plaintext.
+ * Returns the same options, with a codec that refuses a value with a rounded number. A collection
+ * of a CRDT type has no codec and needs no such check, because only JavaScript writes it.
+ *
+ * A codec with the fields `wrap` and `inner` encrypts. The check needs the plaintext, so it is put
+ * around the `inner` codec.
  */
 export function exactly(options: CollectionOptions<unknown>): CollectionOptions<unknown> {
   const { codec } = options

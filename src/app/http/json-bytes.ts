@@ -5,8 +5,9 @@
 import { utf8 } from '../../store/support/text.ts'
 
 /**
- * Encodes a JSON object between the texts `before` and `after`. A field that is bytes, or an array
- * of bytes, is JSON already. A field that is `undefined` is left out.
+ * Returns the UTF-8 bytes of the text `before`, then `fields` as a JSON object, and then the text
+ * `after`. A field that is a `Uint8Array` holds JSON already, and is copied as it is. An array must
+ * consist of such `Uint8Array`s. A field that is `undefined` is left out.
  */
 export function jsonObject(fields: object, before = '', after = ''): Uint8Array {
   const parts: Uint8Array[] = []

@@ -34,10 +34,13 @@ export function decoded(
 
 export const untyped: CollectionOptions<unknown> = {
   codec: { encode: bytes => bytes as Uint8Array, decode: bytes => bytes },
+  // Turns off the development check that merges the siblings in several orders, and compares the
+  // results.
   checkMerge: false,
   merge: (values, siblings) => {
-    // `readableValues` guesses what the siblings are, such as encrypted bytes, the `entry` of a
-    // data type, or plain `json`. Only a single result of the last two kinds can be served.
+    // `readableValues` guesses the `kind` of the stored bytes. Two kinds can be served: `'entry'`,
+    // which is the merged value of a CRDT, and plain `'json'`. Several results are concurrent
+    // values that it could not merge.
     const [only, ...others] = readableValues(siblings)
     if (only?.kind === 'encrypted')
       throw new StoreError(

@@ -1,6 +1,6 @@
 /**
  * The error codes and messages for a refused change of a team. A back end sends only the message,
- * so the page looks its code up in the same table.
+ * so the page finds the error code by looking that message up in this table.
  */
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 
@@ -63,7 +63,7 @@ export function errorOf(refusal: TeamRefusal): StoreError {
 
 /**
  * Looks up the error for a message. A message that is not in the table comes from the general code
- * that runs actions, or from a newer back end.
+ * that runs actions, or from a newer back end. It gets the code `ERR_FORBIDDEN`.
  */
 export function errorOfReason(reason: string): StoreError {
   const refusal = (Object.keys(refusals) as TeamRefusal[]).find(each => reasonOf(each) === reason)

@@ -42,8 +42,9 @@ export function processQueue<Row>(
   const begun = new WeakSet<Strand>()
 
   /**
-   * Each entry is a *strand*, a serial queue of its own (`strands.ts`). Its first run calls
-   * `begin`, and the next calls `finish`. The result is the delay before the next run.
+   * `Strands` schedules the work (`strands.ts`). Each entry has a *strand*, for which this function
+   * is called again and again, never twice at once. The first run calls `begin`, and later runs
+   * call `finish`. The result is the delay before the next run.
    */
   async function run(strand: Strand): Promise<number> {
     const { name: id } = strand
@@ -54,6 +55,7 @@ export function processQueue<Row>(
     }
     const retryMs = await finish(id, rows.get(id) as Row)
     if (retryMs !== undefined) return retryMs
+    // With `force`, a delete needs no context, and removes whatever this peer can see of the entry.
     await list.delete(id, null, { force: true })
     begun.delete(strand)
     return deleteLagMs
@@ -76,7 +78,9 @@ export function processQueue<Row>(
     for (const id of strands.all.keys()) if (!rows.has(id)) strands.remove(id, id)
     for (const [id, row] of rows) {
       strands.add(id, id)
-      // An entry that has changed may be due at another time now.
+      // An entry that has changed may be due at another time now, so its sleep is ended. A queue
+      // with a `waitMs` does not do that, since it could cut the wait between `begin` and `finish`
+      // short.
       if (waitMs === 0 && before.has(id) && !isSameData(before.get(id), row)) strands.runNow(id)
     }
   })

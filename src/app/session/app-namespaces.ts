@@ -3,8 +3,9 @@
  * `/club/`, and both may call their cluster `app`. The one that this browser has met first keeps
  * the plain names for its databases, and a later one gets a suffix.
  *
- * An app is recognised by the URL of its sessions, or else by its *authority*, the public half of
- * its key. So it keeps its data if it moves to another URL, and also if it replaces its key.
+ * An app is recognised by the URL at which its server hands out sessions, or else by its
+ * *authority*, the public half of its key. So it keeps its data if either its URL or its key
+ * changes, but not if both change at once.
  */
 import { fieldsOf, type Account } from './app-server.ts'
 import { readItem, writeItem } from './local-items.ts'
@@ -36,7 +37,7 @@ export function appsOf(cluster: string): readonly App[] {
   return Array.isArray(apps) ? (apps as App[]) : []
 }
 
-/** The name of a user's databases. */
+/** Returns the name of a user's databases, and records this app in the stored list of apps. */
 export async function storageOf(
   url: string,
   cluster: string,

@@ -9,8 +9,10 @@ import { following } from '../runtime/work.ts'
 import type { ServerProblem, SessionProblem } from './types.ts'
 
 /**
- * `workProblems` are those of the device's own work, such as refused writes. `lostData` has the
- * server's refusal for as long as it lasts. Dismissing hides that refusal, and a new one shows again.
+ * `workProblems` are those of the device's own work, such as refused writes. A server refuses a
+ * device if it has lost the data that the device has synced with it. `lostData` has that refusal
+ * for as long as it lasts. The problem's `discard` only hides this one refusal, so a later one is
+ * listed again.
  */
 export function withServerProblem(
   workProblems: Live<readonly SessionProblem[]>,
@@ -23,7 +25,8 @@ export function withServerProblem(
     kind: 'server',
     reason: 'The server has lost its data. Your work stays on this device until it is restored.',
     error: refusal,
-    // If the server still keeps this device away, the problem stays listed.
+    // A retry asks the server for a new ticket. If the server refuses again, the problem stays
+    // listed.
     retry: () => peer.renewTicket().catch(() => undefined),
     discard: async () => dismissed.set(refusal)
   })

@@ -1,7 +1,7 @@
 /**
- * The lists and keys that the *console*, the web page of `dynamesh browse`, never opens, because a
- * reader could log in as a user with their contents. Accounts have password hashes and tokens, and
- * the input of a background job may have a secret link.
+ * The lists and keys that the *console*, the web page of `dynamesh browse`, never opens. Whoever
+ * read them could log in as one of the app's users: accounts have password hashes and tokens, and
+ * the input of a background job may have a link with a secret token.
  */
 import { reservedKeys } from '../../app/keys/reserved-keys.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

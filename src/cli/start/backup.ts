@@ -17,8 +17,8 @@ import type { Invocation } from '../shell/invocation/command.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /**
- * Checks the settings, before the peer starts. Returns a function that starts the backup, and that
- * stops the peer if it fails.
+ * Checks the backup's settings, before the peer starts. Returns a function that starts the backup
+ * for the running peer. If that fails, the function stops the peer, and rejects.
  */
 export function backingUp(
   invocation: Invocation,
@@ -39,11 +39,13 @@ export function backingUp(
         await recordBackupGap(peer, warn)
         return undefined
       }
+      // `waitMs` is how long to wait for another server to release its lease on the backup.
       const start = { backup, waitMs: 0, warn }
       if (!isJoining(invocation, terminal)) await restoreServer(start, peer)
       // A device's ticket (access token) from before a restore may grant access of which the
       // restored data knows nothing. So if this server was ever restored, it refuses such tickets,
-      // at this start and at each later one. That is also how the devices learn of the restore.
+      // at this start and at each later one. The same call makes the server tell each device of the
+      // restore, in its handshake.
       endEarlierTickets(peer).catch(() => undefined)
       return await startBackup(peer, start)
     } catch (error) {

@@ -1,11 +1,12 @@
 /**
- * Finds duplicate keys in a file by their fingerprints, with eight bytes of memory for each record.
+ * Finds duplicate keys in a file by their fingerprints, with eight bytes of memory for each key in
+ * the file.
  */
 import { hash } from 'node:crypto'
 
 /**
- * A key's fingerprint is 48 bits of its hash. Two keys with the same fingerprint may still differ,
- * so the caller compares them.
+ * A key's fingerprint is 48 bits of its hash, which a 64-bit float holds exactly. Two keys with the
+ * same fingerprint may still differ, so the caller compares them.
  */
 export const fingerprintOf = (key: Uint8Array): number =>
   hash('md5', key, 'buffer').readUIntBE(0, 6)

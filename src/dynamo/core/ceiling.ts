@@ -1,11 +1,14 @@
 /**
- * An upper bound for the logical clocks that peers adopt from each other and then increment: the
- * timestamps of writes, the incarnation numbers of members, and the cluster time.
+ * An upper bound, the *ceiling*, for the logical clocks that peers adopt from each other and then
+ * increment. There are three: the *stamps* in a context, which are counters that tell which actors
+ * wrote last, the incarnation numbers of members, and the cluster time.
  *
- * A fixed bound would not do. Ada, a malicious peer, could send a clock that is exactly at the
+ * A fixed bound would not do. Ada, a malicious peer, could send a value that is exactly at the
  * bound. Ben would adopt it, and could never increment it again. The ceiling therefore rises with
- * the wall clock, so a moment later there is room above Ada's value. Honest values stay below the
- * lowest ceiling, so the wall clock matters only after such an attack.
+ * the wall clock, so a moment later there is room above Ada's value.
+ *
+ * None of the three clocks is a date: each counts up from near zero. So honest values stay below
+ * `ceilingMin`, and the wall clock matters only after such an attack.
  */
 
 /**
@@ -15,8 +18,8 @@
 const ceilingMin = 2 ** 40
 
 /**
- * A number from here on is forged, because it is far above any ceiling. No honest peer makes one,
- * or passes one on.
+ * A clock value of this size or more is forged, because it is far above any ceiling. No honest peer
+ * makes one, or passes one on.
  */
 export const forgedMin: number = 2 ** 52
 

@@ -1,6 +1,7 @@
 /**
- * Lets a plain HTML form, on a page without JavaScript, call Better Auth. The server passes the
- * form to the HTTP handler of Better Auth, so that its rate limits apply, and checks the origin.
+ * Lets a plain HTML form, on a page without JavaScript, call Better Auth. `submitForm` checks the
+ * form's origin, and then passes the form to the HTTP handler of Better Auth, so that the handler's
+ * rate limits apply.
  */
 /// <reference types="node" preserve="true" />
 import type { IncomingHttpHeaders } from 'node:http'
@@ -11,7 +12,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 export interface FormAuth {
   /** Answers the requests below `/api/auth`. */
   readonly handler: (request: Request) => Promise<Response>
-  /** Has the URL of that path, which follows from the option `baseURL`. */
+  /** Its `baseURL` is the whole URL of `/api/auth`, which follows from the option `baseURL`. */
   readonly $context: Promise<{ readonly baseURL: string }>
 }
 
@@ -29,8 +30,9 @@ export interface FormAnswer {
 
 /**
  * Sends the fields of a posted form to a route of Better Auth, such as `/sign-in/email`. `headers`
- * are those of the browser's request. Unlike `auth.api`, it limits the rate, and refuses the form of
- * another site, which could log a visitor in to a stranger's account. It needs the option `baseURL`.
+ * are those of the browser's request. Unlike `auth.api`, it limits the rate, and refuses the form
+ * of another site, which could log a visitor in to a stranger's account. Better Auth's option
+ * `baseURL` must be set.
  *
  * @example const logIn = (auth: Parameters<typeof submitForm>[0], { headers }: Request) => submitForm(auth, '/sign-in/email', headers, { email: 'ada@shop.example', password: 'green tea' })
  */

@@ -44,6 +44,8 @@ export function ConflictReview<Value>(props: ConflictReviewProps<Value>): ReactN
   const headingId = useId()
   if (collection === undefined || count === 0) return null
 
+  // Only a collection of an app's model has `can`, which checks the user's rights. With any other
+  // collection, she may choose in every field.
   const mayChoose = ({ entry, path }: FieldInConflict<Value>): boolean =>
     !isReadOnly && (collection.can?.('edit', entry, path[0] as keyof Value & string) ?? true)
   const authorOf = (writer: string): string =>
@@ -111,7 +113,8 @@ function Offer({ children, origin, action, onChoose }: OfferProps): ReactNode {
           type='button'
           id={id}
           aria-labelledby={`${id} ${id}value`}
-          // The second click of a double click would hit the next question, which has moved up.
+          // `detail` counts the clicks in a row. The second click of a double click is ignored,
+          // because it would hit the next question, which has moved up.
           onClick={({ detail }) => detail < 2 && onChoose()}
         >
           {action}

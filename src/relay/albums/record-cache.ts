@@ -3,7 +3,8 @@
  * An evicted record is read from the bucket again.
  *
  * Records differ in size, so the cache is limited by their *entries*. A record has an entry for
- * each file, for each unfinished upload, and for each other album that uses (*borrows*) its files.
+ * each file, for each unfinished upload, and for each *borrower*, which is another album that uses
+ * its files.
  */
 import type { Base } from './record-format.ts'
 import type { AlbumRecord } from './record.ts'
@@ -15,7 +16,10 @@ const overheadEntries = 16
 
 export interface Loaded {
   readonly record: AlbumRecord
-  /** The stored snapshot of the record's files. A save writes the differences from it. */
+  /**
+   * The snapshot of the record's list of files that lies in the bucket. Saving the record writes
+   * only the differences from this snapshot.
+   */
   readonly base: Base
 }
 
@@ -24,6 +28,7 @@ const entriesOf = ({ record }: Loaded): number =>
 
 export class RecordCache {
   readonly #byId = new Map<string, Loaded>()
+  /** The sum of `entriesOf` over the cache. Records are immutable, so their sizes do not change. */
   #entries = 0
 
   get(id: string): Loaded | undefined {

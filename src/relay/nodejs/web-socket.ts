@@ -23,7 +23,8 @@ export function serveSocket(
   socket.on('message', (data: Buffer, isBinary) => handler.received(data, isBinary))
   socket.on('pong', data => handler.receivedControl(data.length))
   // The server has turned off the automatic pongs of `ws`. Eve could send pings and never read, and
-  // her pongs would fill the relay's memory. So a ping is answered only while nothing waits to be sent.
+  // her pongs would fill the relay's memory. So a ping is answered only while nothing waits to be
+  // sent. `receivedControl` counts the ping, and returns false if that exceeds a limit.
   socket.on('ping', data => {
     if (handler.receivedControl(data.length) && socket.bufferedAmount === 0) socket.pong(data)
   })

@@ -6,7 +6,10 @@ import type { PeerId } from '../../dynamo/core/identifiers.ts'
 
 export class LinkFaults {
   readonly #blocked = new Set<string>()
-  /** Number of active isolations of each peer. */
+  /**
+   * How many isolations of each peer are active. They may overlap, and the peer is reconnected only
+   * when the last one ends.
+   */
   readonly #isolated = new Map<PeerId, number>()
   readonly #cloggedUntilMs = new Map<string, number>()
 

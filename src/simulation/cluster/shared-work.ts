@@ -82,8 +82,9 @@ function recordCache(
 }
 
 /**
- * Caches valid signatures. The key is the signature's array itself, which all peers share for one
- * record. The signed bytes are compared too, so an altered record is verified anew.
+ * Caches valid signatures. All peers share one instance of a record, and so one `Uint8Array` with
+ * its signature. The cache is indexed by the identity of that array. The signed bytes are compared
+ * too, so an altered record is verified anew.
  */
 function verdictCache(): MemberVerifier {
   const verified = new WeakMap<Uint8Array, { readonly peer: PeerId; readonly bytes: Uint8Array }>()
@@ -123,6 +124,8 @@ function ringCache(): RingFunction {
     return found
   }
   return (members, options) => {
+    // The cache holds the members sorted by id. Looking them up as they are given saves the sort
+    // whenever they are in that order already.
     const asGiven = find(members, options)
     if (asGiven !== undefined) return asGiven.ring
     const sorted = members.toSorted((a, b) => (a.peerId < b.peerId ? -1 : 1))

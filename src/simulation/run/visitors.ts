@@ -2,7 +2,7 @@
  * A workload that forces vector clock truncation. *Visitors* are short-lived peers. One after the
  * other, each joins, reads one key, writes it with the context that it has read, and leaves. The
  * permanent peers write the key before and after them. So the key has more writers than its vector
- * clock keeps, and some write again after their entry was pruned.
+ * clock keeps, and some peers write again after the clock has dropped their counters.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -10,7 +10,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 /** Polling interval for a visitor's join or departure. */
 const pollEveryMs = 100
 
-/** Reads and writes the key through a peer; `done` when that was answered. */
+/** Reads and writes the key through `peer`, and calls `done` once that has been answered. */
 export type Visit = (peer: PeerId, done: () => void) => void
 
 export class Visitors {

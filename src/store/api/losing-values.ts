@@ -1,4 +1,10 @@
-/** What an entry could still become, when somebody resolves its conflicts. */
+/**
+ * Computes what an entry could still become, when somebody resolves its conflicts.
+ *
+ * Ada and Ben set one field concurrently, to "Oat milk" and to "Soy milk". The entry shows Ada's
+ * value, and lists Ben's as a `Conflict`: the *losing value*. Somebody may later choose it, so that
+ * it wins. Or she may *dismiss* it, which ends the conflict and keeps the shown value.
+ */
 import type { Conflict, Conflicts } from './conflicts.ts'
 import { isSameValue } from '../support/same-value.ts'
 import { valueAt, withValueAt } from '../support/value-path.ts'
@@ -12,7 +18,10 @@ type ByField = readonly (readonly Conflict[])[]
 
 const noConflicts: Conflicts = {}
 
-/** The paths `['a.b', 'c']` and `['a', 'b.c']` share a name in `conflicts`, and are two fields here. */
+/**
+ * Groups the conflicts by the paths of their fields. The names in `conflicts` are not exact enough
+ * for that, since `['a.b', 'c']` and `['a', 'b.c']` are both named `a.b.c`.
+ */
 export function conflictsByField(conflicts: Conflicts | undefined): ByField {
   const byPath = new Map<string, readonly Conflict[]>()
   for (const conflict of allConflicts(conflicts)) {
@@ -26,7 +35,10 @@ export function conflictsByField(conflicts: Conflicts | undefined): ByField {
 export const allConflicts = (conflicts: Conflicts = noConflicts): readonly Conflict[] =>
   Object.values<Conflicts[string]>(conflicts).flatMap(ofName => ofName ?? [])
 
-/** The conflicts of `entry` whose values `other` neither lists nor shows. */
+/**
+ * Compares two states of one entry. Returns the conflicts of the first whose losing values the
+ * second state neither shows nor lists as conflicts.
+ */
 export function conflictsBeyond(
   entry: Read,
   { value: shown, conflicts = noConflicts }: Read
@@ -43,8 +55,10 @@ export function conflictsBeyond(
 }
 
 /**
- * The entry as it would be if these conflicts had won. Each result takes one from every field, since
- * Ben's new start and end of a meeting may be valid only together.
+ * Returns the entry as it would be if these losing values had won. The first result has the first
+ * losing value of each field, the second result the second of each field that has one, and so on.
+ * The fields change together, since Ben's new start and end of a meeting may be valid only
+ * together.
  */
 export function withWinners<Value>(entry: Value, byField: ByField): readonly Value[] {
   const results: Value[] = []
@@ -54,7 +68,11 @@ export function withWinners<Value>(entry: Value, byField: ByField): readonly Val
   return results
 }
 
-/** The entry as it would be with the losing values that a write has ended without an edit. */
+/**
+ * Returns the entry `after` a write, as it would be with the losing values that the write has
+ * dismissed. A value was dismissed if its conflict is gone, and its field still shows the same
+ * value as before.
+ */
 export function withDismissed(before: Read, after: Read): readonly unknown[] {
   const ended = conflictsBeyond(before, after).map(conflicts =>
     conflicts.filter(({ path, shown }) => isSameValue(valueAt(after.value, path), shown.value))
@@ -63,8 +81,9 @@ export function withDismissed(before: Read, after: Read): readonly unknown[] {
 }
 
 /**
- * The values of a write, for its history record. If Ada keeps "Oat milk" and dismisses "Soy milk",
- * no value changes. Her record then leads from the one to the other, so it can be seen and undone.
+ * Returns the values before and after a write, for its record in the history. If Ada keeps "Oat
+ * milk" and dismisses "Soy milk", the shown value does not change. Her write is then recorded as a
+ * change from "Soy milk" to "Oat milk", so that it can be seen and undone.
  */
 export function recordedValues(before: Read, after: Read): Record<'before' | 'after', unknown> {
   const isDismissal = before.conflicts !== undefined && isSameValue(before.value, after.value)

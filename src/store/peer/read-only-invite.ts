@@ -8,8 +8,9 @@ import { mailboxKeys, readOnlySecretOf } from '../mailbox/format/keys.ts'
 import { fullyReplicated } from './derived-invites.ts'
 
 /**
- * An invite whose holder reads the group's mailbox, and has no key to write. It has a `cluster` of
- * its own, and is used like any invite. The members need the option `mailbox`.
+ * An invite whose holder can read the group's data, but cannot change it. It has a `cluster` of its
+ * own, and is used like any invite. Its holder reads from the group's mailbox at a relay, so the
+ * members need the option `mailbox`.
  *
  * @example console.log(inviteLink('https://list.example', readOnlyInvite(createInvite({ relays: 'https://relay.example' }))))
  */

@@ -4,9 +4,7 @@
  *
  * The guards on libp2p's listeners (`guards.nodejs.ts`) ask this *entrance* about each socket and
  * each HTTP request. A connection is *pending* until its peer is admitted, and `PendingConnections`
- * limits those. `edgeAddresses` gives the addresses of another server of the cluster, to which a
- * WebSocket may be tunnelled. `isLocalOnly` is true in a cluster without a secret, which must
- * refuse every request from another machine.
+ * limits how many are pending.
  */
 import { noUpgradeText } from '../../net/failure-texts.ts'
 import { evidenceOfRemoteOrigin, type HttpRequest } from './local-requests.ts'
@@ -15,15 +13,21 @@ import type { PendingConnection, PendingConnections } from './pending-connection
 import type { Entrance, EntranceOptions } from '../transport-set.ts'
 
 /**
- * A misconfigured proxy drops the Upgrade header of WebSocket requests, and a browser does not tell
- * the page why its socket has failed. But a device fetches `dynamesh.json`, the *list of peers*,
- * before it dials. So for this long after such a request, that file reports the fault. The device
- * dials again well within this time, and then learns the reason.
+ * How long a server reports that a WebSocket request has come without its Upgrade header.
+ *
+ * A misconfigured proxy drops that header. Ada's socket then fails, and her browser does not tell
+ * the page why. But before each dial, her device fetches the server's *list of peers*,
+ * `dynamesh.json`. So the server notes the fault in that list. Ada's device dials again well within
+ * this time, and then learns the reason.
  */
 const missedUpgradeMs = 120_000
 
 export class PeerEntrance implements Entrance {
   readonly proxies: readonly string[] | undefined
+  /**
+   * Returns the addresses of another server of the cluster. A WebSocket that is meant for that
+   * server, but that a load balancer has handed to this one, is tunnelled there.
+   */
   readonly edgeAddresses: (peer: string) => readonly string[]
   readonly #options: EntranceOptions
   readonly #pending: PendingConnections
@@ -60,6 +64,10 @@ export class PeerEntrance implements Entrance {
     this.#warnOnce('a request for a WebSocket came without its Upgrade header', noUpgradeText)
   }
 
+  /**
+   * A cluster without a secret has the option `isLocalOnly`, and refuses a request that shows any
+   * sign of coming from another machine. In other clusters, every request passes this check.
+   */
   isWelcome(request: HttpRequest): boolean {
     const sign = this.#options.isLocalOnly === true ? evidenceOfRemoteOrigin(request) : undefined
     if (sign === undefined) return true

@@ -1,8 +1,12 @@
 /**
- * How a peer proves at a relay that it has its key and the cluster's secret, and reveals neither.
- * Each secret gives a *topic*, which is a key pair under which the cluster's peers meet at the
- * relay. It also gives each peer a *voucher*, which is an HMAC of its id that only holders of the
- * secret can check. While a secret is rotated, a peer is in two topics.
+ * How a peer proves at a relay that it has its own private key and the cluster's secret, and
+ * reveals neither. The secret comes here as the key pair that is derived from it, the *cluster's
+ * key*. Two things are derived from that key:
+ *
+ * - The *topic* is a key pair under which the cluster's peers meet at the relay.
+ * - A peer's *voucher* is an HMAC of its id, which only holders of the secret can check.
+ *
+ * While a secret is rotated, there are two cluster keys, and a peer is in both topics.
  */
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 } from '@noble/hashes/sha2.js'
@@ -47,7 +51,7 @@ export class Credentials {
 
   /**
    * Checks the voucher of a peer that the relay announces. Otherwise a relay could announce a peer
-   * of its own, which would be sent a hello.
+   * of its own, and this peer would connect to that stranger and send it a hello.
    */
   isGenuine({ peer, voucher }: Arrival): boolean {
     return (

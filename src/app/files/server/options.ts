@@ -10,7 +10,10 @@ import { utf8 } from '../../../store/support/text.ts'
 import { settingsOf, type HttpOptions, type Settings } from '../../http/options.ts'
 import type { FileStorage } from './file-storage.ts'
 
-/** The options of `filesHandler`. A grant for the key `board:42` opens the group `board:42`. */
+/**
+ * The options of `filesHandler`. A grant for the key `board:42` also applies to the files of the
+ * group `board:42`.
+ */
 export interface FilesHandlerOptions<Extra = void> extends Pick<
   HttpOptions<Extra>,
   'login' | 'path' | 'origins' | 'clientTimeoutMs' | 'onError'
@@ -18,14 +21,15 @@ export interface FilesHandlerOptions<Extra = void> extends Pick<
   /** The result of `folderStorage` or `s3Storage`. */
   readonly storage: FileStorage
   /**
-   * The most bytes of one file. A larger upload is refused, and waits for a retry.
+   * The most bytes of one file. A larger upload is refused, and the file stays on its device until
+   * the app retries it.
    * @default 1 GiB
    */
   readonly fileBytesMax?: number | undefined
   /**
-   * The most bytes of all files of one user. A file counts as 64 KiB or more. She cannot delete her
-   * files in a team that she has left or may only read, so those do not count, up to three times
-   * this limit.
+   * The most bytes of all files of one user. Each file counts as at least 64 KiB. A user cannot
+   * delete her files in a team that she has left or may only read, so such files are not counted.
+   * This exemption covers at most three times `userBytesMax`.
    * @default 4 GiB
    */
   readonly userBytesMax?: number | undefined

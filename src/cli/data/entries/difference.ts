@@ -4,7 +4,10 @@ import { kindOf } from '../../../store/support/text.ts'
 
 const charactersMax = 100
 
-/** `undefined` stands for an entry that is not there. */
+/**
+ * Lists the changed fields of an object, or else both whole values. For a new entry `before` is
+ * `undefined`, and for a deleted entry `after` is. The text is then just the other value.
+ */
 export function differenceText(before: unknown, after: unknown): string {
   if (before === undefined || after === undefined) return shortJson(before ?? after ?? null)
   if (kindOf(before) !== 'an object' || kindOf(after) !== 'an object')

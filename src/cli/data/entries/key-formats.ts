@@ -36,7 +36,8 @@ export class KeyFormats {
 
   /** `undefined` for a key that the model does not declare. */
   of(key: Uint8Array): EntryFormat | undefined {
-    // The edits of a shared Yjs document are stored as items of a list, but are no entries.
+    // The edits of a shared Yjs document are stored as items of a list. They are not entries of a
+    // collection, so they have no format.
     const isInDocumentLog = documentOf(key) !== undefined
     const name = isInDocumentLog ? undefined : entryNameOf(key)
     if (name === undefined) return undefined
@@ -45,7 +46,10 @@ export class KeyFormats {
     return options && new EntryFormat(options, this.clusterNames, name)
   }
 
-  /** The value for people to read, or `undefined` if there is none. */
+  /**
+   * The value for people to read, or `undefined` if there is none. If the model cannot decode it,
+   * its type is guessed from the bytes, and concurrent values come as an array.
+   */
   shown(key: Uint8Array, siblings: Siblings, format = this.of(key)): unknown {
     const read = format?.read(siblings)
     if (read?.value !== undefined) return read.value

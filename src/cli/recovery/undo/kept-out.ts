@@ -1,10 +1,11 @@
 /**
- * Counts the values of a backup that a restore has not brought back (*kept out*). A restore merges
- * by vector clock, so a later write or delete supersedes the backup's value. The count tells the
- * operator that she may need `dynamesh undo`.
+ * Counts the values of a backup that a restore has not brought back. A restore merges by vector
+ * clock, so a later write or delete supersedes the backup's value. `dynamesh restore` reports the
+ * count as `keptOut`, which tells the operator that she may need `dynamesh undo`.
  *
- * A backup's entry is a copy from the `replica`, an `unsent` write, or a cached copy (`kept`).
- * Cached copies are not counted, and neither are values that have expired since.
+ * Each entry of a backup has a `kind`: `'replica'` for a replica's copy, `'unsent'` for a write
+ * from the outbox, and `'kept'` for a cached copy. Cached copies are not counted, and neither are
+ * values that have expired since the backup.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -25,8 +26,12 @@ import { lastingValuesOf, siblingsIn } from './saved-data.ts'
 const isReserved = (key: Uint8Array): boolean => (partsOf(key)?.[0] ?? key)[0] === 0x40
 
 /**
- * Returns the count, or `undefined` if the owners cannot be read. A restore needs no quorum, and
- * has succeeded anyway.
+ * Compares the backup in `file` with the cluster's present values, and returns the count.
+ * `onlyUnsent` says that the restore has taken only the backup's unsent writes, so only those are
+ * compared.
+ *
+ * The comparison needs a read quorum, which the restore did not need. If the read fails, this
+ * returns `undefined` and does not throw, because the restore itself has succeeded.
  */
 export async function countSuperseded(
   access: Access,

@@ -18,7 +18,7 @@ export interface BackupSummary {
   readonly copies: number
 }
 
-/** Reads a backup to its end, and shows the progress. */
+/** Reads a backup to its end, and shows the progress after the word `doing`, such as `'saving'`. */
 export async function checkBackup(
   chunks: AsyncIterable<Uint8Array>,
   terminal: Terminal,
@@ -43,13 +43,14 @@ export async function checkBackup(
 }
 
 /**
- * Says how far a backup has been read. A backup has no estimate of its copies if its peer had not
- * finished its first sync.
+ * Says how many copies have been read. The head of a backup has an estimate of their total, unless
+ * the peer had not finished its first sync when the backup was taken.
  */
 export function copiesText(done: number, { copies }: Pick<BackupHead, 'copies'>): string {
   return copies === unknownCopies ? `${done} copies` : `${done} of about ${copies} copies`
 }
 
+/** `done` is the word that stands before the file's name, such as `'saved'` or `'restored'`. */
 export function summaryText(
   done: string,
   file: string,

@@ -1,4 +1,7 @@
-/** The items of a list for people and for programs, with a collection's entries as their values. */
+/**
+ * Formats the items of a list, as lines for people and as JSON for programs. An item that is an
+ * entry of a collection is shown as its decoded value, and not as the stored bytes.
+ */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'
@@ -14,7 +17,8 @@ import { conflictLines } from './conflict-lines.ts'
 
 /**
  * One line for each value, each beginning with `mark`. Line breaks in a value are escaped, so
- * stored text cannot pass for a line of its own. An entry's conflicts follow in its line.
+ * stored text cannot pass for a line of its own. An entry's conflicts are appended to the line of
+ * its value.
  */
 export function itemLines({ item, siblings }: ListItem, mark = ''): string {
   const values = readableIn(siblings)

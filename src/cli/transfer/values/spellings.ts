@@ -25,12 +25,14 @@ export class Spellings {
     const [firstSpelling, firstMeaning] = first
     const proven = this.#proven.get(column)
     if (second === undefined) {
+      // The value fits only one spelling, and so proves it. `columnsMax` bounds the memory.
       if (this.#proven.size < columnsMax)
         this.#proven.set(column, (proven ?? new Set<string>()).add(firstSpelling))
       return firstMeaning
     }
     const [secondSpelling, secondMeaning] = second
-    // A survey only collects proofs, and its values are dropped.
+    // During the survey any reading will do, because that pass only collects proofs, and imports
+    // nothing.
     if (firstMeaning === secondMeaning || this.survey === 'running') return firstMeaning
     if (this.survey !== 'done') {
       this.survey = 'wanted'
@@ -38,6 +40,7 @@ export class Spellings {
     }
     const isFirstProven = proven?.has(firstSpelling) === true
     const isSecondProven = proven?.has(secondSpelling) === true
+    // A column that proves both spellings, or neither, does not decide.
     if (isFirstProven === isSecondProven) return undefined
     return isFirstProven ? firstMeaning : secondMeaning
   }

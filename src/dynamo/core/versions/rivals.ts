@@ -1,10 +1,11 @@
 /**
  * Finds *rivals*: two different values that carry the same *dot*, the version id that should name
  * exactly one write (`dot.ts`). Only a lying member causes that, by telling Ada "red" and Ben
- * "blue" under one dot. The field's term is equivocation.
+ * "blue" under one dot. This is known as equivocation. So that the replicas still converge, every
+ * peer keeps the rival that `compareValues` ranks higher.
  *
  * `dynamo/protocol/replica/equivocations.ts` reports rivals to the operator. `record-parts.ts`
- * looks for them so that a peer which has the losing value is sent the winning one.
+ * looks for them so that a peer which has the lower rival is sent the higher one.
  */
 import { compareDots } from './dot.ts'
 import { compareValues, type Sibling, type StoredRecord } from './record.ts'

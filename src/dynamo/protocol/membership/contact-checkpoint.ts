@@ -29,15 +29,23 @@ export const checkpointRow = rowCodec('a note of contacts', {
 export interface ContactCheckpoint {
   /** The cluster time when the checkpoint was written. */
   readonly timeMs: number
-  /** The part of `timeMs` that this peer has counted itself, and not adopted from other members. */
+  /**
+   * The part of `timeMs` that this peer has counted itself, and not adopted from other members. It
+   * measures waits that a jump to another member's time must not cut short.
+   */
   readonly countedMs: number
   /** This peer knows all deletes of its keys up to this time. */
   readonly knownMs: number
-  /** Every put that was coordinated here up to this time has its copies or its hints. */
+  /**
+   * Every put that this peer has coordinated up to this time has reached the other owners, or has
+   * hints for them. A later put may exist only here.
+   */
   readonly confirmedMs: number
   /** True while this peer is back from a long absence, and has yet to learn the missed deletes. */
   readonly isInDoubt: boolean
-  /** By owner: the partitions of which it holds all of this peer's copies. */
+  /**
+   * For each other owner, the partitions in which that owner holds every copy that this peer has.
+   */
   readonly vouchers: ReadonlyMap<PeerId, ReadonlySet<number>>
 }
 

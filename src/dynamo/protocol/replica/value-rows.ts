@@ -22,8 +22,9 @@ export function valueRowsOf(key: Uint8Array, record: StoredRecord): readonly Uin
 }
 
 /**
- * Fills in the values that were read from {@link valueRowsOf}. A write whose value is missing is
- * left out.
+ * Fills in the values that were read from {@link valueRowsOf}. If a value is missing, `toldWhole`
+ * leaves its sibling out, and shrinks the record's context to the siblings that remain. So the
+ * result does not claim to have seen the missing write.
  */
 export function withStoredValues(
   record: StoredRecord,

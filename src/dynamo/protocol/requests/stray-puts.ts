@@ -1,6 +1,7 @@
 /**
- * A *stray* is an attempt of a put that its caller has stopped waiting for, as after a hedge, a
- * failover or a timeout. It may still be on a stalled link, or at a coordinator that is cut off.
+ * A *stray* is an attempt of a put that its caller has stopped waiting for, because it has timed
+ * out, or because the caller has sent the put to another coordinator too. The attempt may still be
+ * on a stalled link, or at a coordinator that is cut off.
  *
  * An owner takes a stray for a new write unless it remembers the request, and a busy owner forgets
  * a request within a second. Say that Ada's put of "a" hangs on one link and succeeds on another,
@@ -20,6 +21,7 @@ interface StrayDependencies {
   readonly wireVersions: WireVersions
 }
 
+/** Tells the key's owners, in the serving ring and in the next ring, to remember `request`. */
 export function announceStray(
   { io, routing, wireVersions }: StrayDependencies,
   { key, request }: { readonly key: Uint8Array; readonly request: RequestId }
@@ -27,7 +29,8 @@ export function announceStray(
   // A full replica coordinates all its own puts, so it leaves no stray at another coordinator.
   if (isFullReplica(routing)) return
   for (const owner of ownersInBoth(routing.rings(), partitionOfKey(routing.ring(), key)))
-    // `wireVersions` has the connected peers, so no owner is dialled for this message.
+    // `wireVersions` has the negotiated protocol version of each open connection. So only connected
+    // owners are told, and none is dialled for this message.
     if (owner === routing.self || wireVersions.has(owner))
       io.send(owner, { type: 'stray-put', key, request })
 }

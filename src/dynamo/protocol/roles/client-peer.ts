@@ -24,14 +24,16 @@ export class ClientPeer extends CommonPeer {
   }
 
   /**
-   * Leaves the cluster. Like a member, a client finishes leaving only while it reaches a member.
-   * Until then it stays `leaving`, and `peerReachable` calls this again.
+   * Leaves the cluster. If this client knows members and reaches none of them, it stays `leaving`,
+   * and `peerReachable` calls this again. A member waits in the same way.
    */
   leave(): void {
     if (this.status === 'left') return
     this.membership.setStatus('leaving')
     const members = otherMembers(this)
     if (members.length > 0 && !members.some(member => this.isReachable(member))) return
+    // `isHeard` would say that a member has stored the departure. A client is in no view, so it
+    // waits for no such acknowledgement.
     this.membership.setStatus('left', () => this.io.report({ type: 'left', isHeard: false }))
   }
 

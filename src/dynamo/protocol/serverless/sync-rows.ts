@@ -16,8 +16,8 @@ export const syncedRow = rowCodec('the last sync', {
  * it has downloaded a group's data, it adopts the origin of the replica that it copied. So two
  * replicas with one origin need no first download from each other.
  *
- * A storage that release 0.7.0 wrote has no origin. It gets this one if it has ever met another
- * member, and its lists then count as complete.
+ * A storage that release 0.7.0 wrote has no origin. If it has ever met another member, it gets the
+ * origin below. Such a replica counts as complete, and waits for no first download.
  */
 export const earlierOrigin: string = '0'.repeat(16)
 
@@ -36,12 +36,16 @@ export function hasBeenWhole({ origin, atMs, isFounder }: Synced): boolean {
   return origin === earlierOrigin || atMs > 0 || isFounder
 }
 
-/** For each kind of holder, true if it may lack a write of this device. */
+/**
+ * Where a write of this device may still be missing: at the other members, at the servers, or in
+ * the group's mailbox at a relay. A flag is true if some write may not have arrived there.
+ */
 export type DirtyBits = Readonly<Record<'members' | 'servers' | 'mailbox', boolean>>
 
 /**
- * Decodes the row, which has one byte for each of the three flags. Without a row, no flag is set.
- * An empty row stands for one that was damaged, so all flags count as set.
+ * Decodes the stored row of the {@link DirtyBits}, which has one byte for each of the three flags.
+ * Without a row, no flag is set. An empty row stands for one that was damaged, so all flags count
+ * as set.
  */
 export function dirtyBitsOf(row: Uint8Array | undefined): DirtyBits {
   const isSet = (index: number): boolean => row !== undefined && row[index] !== 0

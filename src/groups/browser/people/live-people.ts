@@ -16,7 +16,10 @@ import { Mutex } from '../../../store/support/mutex.ts'
  */
 const cardsMax = 100_000
 
-/** Calls `listener` whenever any tab has changed the person or a group's record. */
+/**
+ * Calls `listener` whenever any tab has changed what this device stores about its user
+ * (`host.person`) or about one of her groups (`host.groups`).
+ */
 export type OnChange = (listener: () => void, until: AbortSignal) => void
 
 export function liveName(host: PeopleHost, onChange: OnChange): Live<string | undefined> {
@@ -28,9 +31,10 @@ export function liveName(host: PeopleHost, onChange: OnChange): Live<string | un
 }
 
 /**
- * Returns the people of the peer's group. They derive from the directory in the group's data, and
- * from the device's record of the group, which has the roles. The value keeps its last state when
- * the peer stops, or when the group has moved to a new invite link without this peer.
+ * Returns the people of the peer's group. `believedPeople` derives them from the cards of the
+ * directory in the group's data, and from the device's record of the group, which has the roles.
+ * The value keeps its last state when the peer stops, or when the group has moved to a new invite
+ * link without this peer.
  */
 export function livePeople(
   host: PeopleHost,

@@ -12,10 +12,12 @@ import { utf8 } from '../../../store/support/text.ts'
 import { keyBytesOf, type KeyPair } from './person-key.ts'
 
 export interface Farewell {
+  /** The retired public key, by which the group has known the person. */
   readonly id: string
   readonly signature: string
 }
 
+/** The most farewells in one card, which is the entry in which a device names its person. */
 export const farewellsPerCardMax = 8
 /**
  * At most this many farewells are verified. Each takes milliseconds, so a flood of them would
@@ -30,7 +32,7 @@ export function farewellOf({ id, seed }: KeyPair): Farewell {
   return { id, signature: toHex(ed25519.sign(utf8(statement), keyBytesOf(seed))) }
 }
 
-/** Returns the ids that have signed their farewell. It verifies a repeated farewell once. */
+/** Returns the ids of the farewells whose signatures are valid. A repeated one is verified once. */
 export function retiredIds(farewells: readonly Farewell[]): ReadonlySet<string> {
   const distinct = new Map(farewells.map(each => [each.id + each.signature, each]))
   const signed = [...distinct.values()].slice(0, verifiedMax).filter(isSigned)

@@ -1,9 +1,15 @@
 /**
  * Moves a device's record of a group to a new invite link, and leaves the device's data behind.
  *
- * Ada has removed Cy, and later invites her again. Cy's storage may have edits from after her
- * removal, which must not reach the group unasked. So the next start copies her unsent edits out of
- * that storage (`../edits/unsent-edits.ts`), deletes it, and begins with an empty one.
+ * Ada has removed Cy, and later invites Cy again. Cy's storage may have edits from after the
+ * removal, which must not reach the group unasked. So that storage is *set aside*: the next start
+ * saves Cy's unsent edits without sending them (`../edits/unsent-edits.ts`), deletes the storage,
+ * and begins with an empty one.
+ *
+ * To bring that about, the record lists Cy's old links as *abandoned*. `movedTo`, which makes every
+ * move to a new link, sets the storage aside if it moves from an abandoned link. Cy's devices share
+ * the list. Her laptop may still be at an earlier link than her phone, so the earlier links are
+ * listed too, and the laptop also leaves its data behind.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { KnownGroup } from './host.ts'
@@ -11,14 +17,9 @@ import { boundedUnion, membershipOf, movedTo, rosterOf, withMembership } from '.
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
- * Returns the group's record, moved to the link `invite`. The record marks the old storage as *set
- * aside*, so that the next start saves its unsent edits and deletes it. `invite` must be a link
- * that the device has never had.
- *
- * The mark comes from a list of *abandoned* links. This function adds the device's present link to
- * that list, and the earlier links in `replaces`. `movedTo`, the ordinary move to a new link, takes
- * no data along from an abandoned link. Cy's devices share the list, so her laptop, which may be at
- * any of those links, leaves its data behind too.
+ * Returns the group's record, moved to `invite`, which must be a link that the device has never
+ * had. It abandons the device's present link, and those in `replaces`, which has the ids of the
+ * group's earlier links.
  */
 export function movedAside(
   group: KnownGroup,

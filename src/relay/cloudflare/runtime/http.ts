@@ -30,7 +30,8 @@ export function upgrade(serve: (socket: WorkerSocket) => void): Response {
 /** Builds the response for an answer. If `stream` is given, it replaces the answer's body. */
 export function responseOf(answer: Answer, stream?: ReadableStream): Response {
   const body = stream ?? (answer.body as Uint8Array<ArrayBuffer> | undefined)
-  // Members check their clocks against this header, which workerd does not add.
+  // Members check their clocks against the `Date` header. Cloudflare's runtime, workerd, does not
+  // add that header by itself.
   const headers = { ...headersOf(answer), date: new Date().toUTCString() }
   return new Response(body, { status: answer.status, headers })
 }

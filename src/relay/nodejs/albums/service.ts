@@ -1,7 +1,7 @@
 /**
  * Runs the *albums* of a Node.js relay, each of which holds one group's files: their HTTP routes,
- * their periodic maintenance and their metrics. They lie in the same *bucket*, a folder or S3, as
- * the mailboxes with the groups' edits.
+ * their periodic maintenance and their metrics. The albums lie in the same *bucket*, a folder or
+ * S3, as the mailboxes with the groups' edits.
  */
 import { hash } from 'node:crypto'
 import { isUrl } from '../../../adapters/buckets/s3-location.ts'
@@ -16,7 +16,10 @@ import { FileRoutes, type FileRouteDependencies } from '../../routes/albums/rout
 import { fileMetrics } from './metrics.ts'
 
 const maintainEveryMs = 60_000
-/** A bucket serves only a few calls at once. Albums use fewer, so that appends need not wait. */
+/**
+ * A bucket serves only a few calls at once. Albums may use only this many of them, so that an edit
+ * which is appended to a mailbox need not wait behind files.
+ */
 const callsAtOnce = { folder: 1, s3: 8 } as const
 
 interface Dependencies extends Omit<FileRouteDependencies, 'useAlbum'> {
@@ -47,8 +50,8 @@ export class FileService {
   }
 
   /**
-   * Maintains some albums every minute until `signal` aborts. It reports failures, and never
-   * rejects.
+   * Every minute until `signal` aborts, maintains a batch of the albums that are due, which each is
+   * once a day. It reports failures, and never rejects.
    */
   async keepMaintaining(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

@@ -6,8 +6,8 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 const answerMsMax = 30_000
 
 /**
- * Calls a `ticket` function once, in the tab that has it. Rejects, and aborts the function's
- * signal, after 30 seconds or when `stopped` aborts.
+ * Calls `source`, the app's function that fetches a ticket, once. Rejects, and aborts the
+ * function's signal, after 30 seconds or when `stopped` aborts.
  */
 export async function fetchTicketWithTimeout(
   source: TicketSource,
@@ -33,5 +33,8 @@ export async function fetchTicketWithTimeout(
   }
 }
 
-/** How long a start waits for a fresh ticket if it has an earlier one to go on with. */
+/**
+ * How long a starting peer waits for a fresh ticket if it already holds one. After that it starts
+ * with the ticket that it holds.
+ */
 export const startWaitMs = 500

@@ -13,20 +13,23 @@ export function isIsolated(ringPeer: RingPeer, joinAddresses: readonly string[])
     .all()
     .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
   if (others.some(({ peerId }) => ringPeer.isReachable(peerId))) return false
-  // It is normal for a full replica that all other members are away. Like a peer that knows no
-  // other member, it is isolated only if it was given an address to join by, and expects a peer
-  // there.
+  // No member answers. If this peer knows other members, that makes it isolated, unless it is a
+  // full replica, for which it is normal that all others are away.
   if (others.length > 0 && !isFullReplica(ringPeer)) return true
+  // This peer is a full replica, or knows no other member. It may be alone on purpose, so it is
+  // isolated only if it was given an address to join by, and still expects a peer there.
   return entryPeersOf(joinAddresses).some(entry => isExpected(ringPeer, entry))
 }
 
 /**
  * True if this peer should be able to reach `entry`, which is the id of a peer to join by, or its
- * URL. That is so unless the entry is known to have left the cluster.
+ * URL.
  */
 function isExpected(ringPeer: RingPeer, entry: string): boolean {
   // Servers often share one list of addresses, so a peer may find its own there.
   if (entry === ringPeer.self) return false
+  // A peer that is not in the ring, such as a client, expects every entry. A peer in the ring
+  // expects an entry unless it knows that the entry has left the cluster.
   if (!ringPeer.ring().isMember(ringPeer.self)) return true
   // An entry with a `/` is a URL, which names no particular peer. It stands for all other servers,
   // and so is expected unless all of them have left.

@@ -1,7 +1,7 @@
 /**
- * The encoding of an *entry*, which is all that a mailbox holds of one key (`entry.ts`). Unlike
- * `entry.ts`, this file computes no hashes. So a page that opens a group for the first time can
- * decode and show the entries quickly, before its peer has loaded.
+ * The encoding of an *entry*, the unit in which a mailbox stores one key with its record
+ * (`entry.ts`). Unlike `entry.ts`, this file computes no hashes. So a page that opens a group for
+ * the first time can decode and show the entries quickly, before its peer has loaded.
  */
 import { Reader } from '../../../dynamo/core/bytes/codec.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -38,6 +38,10 @@ export function decodeEntryFields(encoded: Uint8Array): EntryFields | undefined 
   return isGrave && place?.length === positionBytes ? { key, place, record } : undefined
 }
 
+/**
+ * Decodes a record. Returns `undefined` unless it has siblings, and none of them lacks its value's
+ * bytes (`isWhole`).
+ */
 function wholeRecordIn(encoded: Uint8Array): WholeRecord | undefined {
   try {
     const record = readRecord(new Reader(encoded))

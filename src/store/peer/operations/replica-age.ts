@@ -27,12 +27,19 @@ const toleranceMs = 10_000
 export class ReplicaAge {
   readonly #clock: Omit<Clock, 'schedule'>
   #ageMs: number
-  /** The wall time, as a clock that is never set back would show it. */
+  /**
+   * The wall time that this class goes by. It advances with the age, also if the wall clock is set
+   * back. Only `caughtUp` resets it to what the wall clock shows.
+   */
   #wallMs: number
   #monotonicMs: number
   #isDowntimeKnown = false
 
-  /** `unsavedMs` is how long the last run may have gone on after it wrote `row`. */
+  /**
+   * `row` has the age that the last run has stored. That run may have gone on for `unsavedMs` after
+   * it wrote the row. This margin is added to the age, since a wall clock that was set back
+   * meanwhile would hide that time.
+   */
   constructor(clock: Omit<Clock, 'schedule'>, row: Uint8Array | undefined, unsavedMs: number) {
     const { ageMs = Infinity, wallMs = 0 } = ageRow.decode(row) ?? {}
     this.#clock = clock

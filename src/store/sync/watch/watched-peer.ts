@@ -19,7 +19,8 @@ const firstWaitMs = 100
 
 /**
  * Returns how long a new watch waits for the owners. A device that has no connection yet does not
- * wait, and shows its local copies at once.
+ * wait, and shows its local copies at once. A durable peer, such as a server, waits even without a
+ * connection.
  */
 export function firstWaitOf({ run }: WatchedPeer): number {
   return run.connectivity.isConnected || run.options.durable ? firstWaitMs : 0
@@ -27,6 +28,8 @@ export function firstWaitOf({ run }: WatchedPeer): number {
 
 /**
  * True while this peer has no connection, and other owners of the key may take writes without it.
+ * Only the `countedOwners` matter, which are those that a request with the default quorum may have
+ * to wait for.
  */
 export function isCutOff(
   { run: { connectivity, protocol } }: WatchedPeer,

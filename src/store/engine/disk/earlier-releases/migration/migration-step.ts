@@ -23,8 +23,9 @@ export interface MigrationStep {
   convert(storage: Storage): AsyncIterable<ConvertedPage>
   /**
    * Returns writes that restore the meta rows by which a start recognises the earlier format
-   * (`formatOf` in `row-format.ts`). A damaged storage may have lost those rows, and a start after
-   * a crash in the migration needs them. `description` is the encoded description of the cluster.
+   * (`formatOf` in `row-format.ts`). If the storage was damaged, it may have lost those rows, so
+   * the migration writes them first. Should it then crash, the next start still recognises the
+   * format. `description` is the encoded description of the cluster.
    */
   marks(description: Uint8Array): readonly StorageOperation[]
   /** Returns the migration's last write, after which `formatOf` reports the next format. */
@@ -33,11 +34,14 @@ export interface MigrationStep {
 
 export interface ConvertedPage {
   readonly rows: readonly StorageRow[]
-  /** Bytes of the old rows that they were made of. */
+  /** The size of the old rows from which `rows` were converted. */
   readonly readBytes: number
 }
 
-/** The undamaged rows of a range, in pages that are small in both rows and bytes. */
+/**
+ * Yields the undamaged rows of a range, in pages that are small in both rows and bytes. `damaged`
+ * is called with the key of each row that is skipped.
+ */
 export async function* pagesOf(
   storage: Storage,
   range: ScanRange,
