@@ -1,11 +1,12 @@
-/** Reads the XML documents with which S3 answers, and escapes the texts of those that it takes. */
+/** Reads the XML documents with which S3 answers, and escapes text for the XML of requests. */
 import { parseXml, XmlElement, XmlError } from '@rgrove/parse-xml'
 
 export type { XmlElement }
 
 /**
- * S3 lists a key with a control character as `a&#x1;b`, which XML forbids. No such key is ours, and
- * it must not make the other keys of its page unreadable.
+ * S3 lists a key with a control character as `a&#x1;b`, which XML forbids. We write no such key,
+ * but one that somebody else has stored would make the whole listing unreadable. So these
+ * references are replaced before parsing.
  */
 const CONTROL_REFERENCE = /&#(?:x0*1?[\da-f]|0*(?:[12]?\d|3[01]));/gi
 

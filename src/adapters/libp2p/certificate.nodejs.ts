@@ -3,8 +3,8 @@
  * must be the same after a restart.
  *
  * The certificate is therefore derived from the peer's secret seed, byte for byte. That includes
- * its signature, since ECDSA by RFC 6979 takes no randomness. This file encodes the certificate
- * itself, because libraries for X.509 sign with WebCrypto, whose signatures differ each time.
+ * its signature, since ECDSA by RFC 6979 takes no randomness. Libraries for X.509 sign with
+ * WebCrypto, whose signatures differ each time, so this file builds the certificate without one.
  * WebRTC checks nothing but the hash, so the names and dates in the certificate mean nothing.
  */
 import { createPrivateKey, createPublicKey, hkdfSync } from 'node:crypto'
@@ -32,9 +32,11 @@ const commonName = der('id', Buffer.from('550403', 'hex'))
 const sha256Multihash = Buffer.of(0x12, 32)
 
 export function certificateOf(seed: Uint8Array): Certificate {
+  // Despite its name, `randomSecretKey` takes no randomness if it is given a seed of 48 bytes.
   const secret = p256.utils.randomSecretKey(
     new Uint8Array(hkdfSync('sha256', seed, '', 'dynamesh webrtc-direct', 48))
   )
+  // `false` asks for the uncompressed point: one byte of prefix, and 32 bytes each for x and y.
   const point = p256.getPublicKey(secret, false)
   const [d, x, y] = [secret, point.subarray(1, 33), point.subarray(33)].map(part =>
     Buffer.from(part).toString('base64url')
@@ -67,6 +69,7 @@ export function certificateOf(seed: Uint8Array): Certificate {
     'sequence',
     signed,
     ecdsaWithSha256,
+    // A bit string begins with the number of unused bits in its last byte.
     der('bits', Buffer.of(0), p256.sign(signed, secret, { format: 'der' }))
   )
   // PEM has lines of 64 characters.

@@ -53,8 +53,9 @@ const textCell = (text: string): { value: string; quoted: boolean } => ({
 })
 
 /**
- * Formats a number. 1.234 is written as 1.2340, so that no spreadsheet takes its point for a
- * thousands separator.
+ * Formats a number. A spreadsheet could take the point in 1.234 for a thousands separator, and read
+ * 1234. So a number with one to three digits before the point and exactly three after it gets a
+ * trailing zero: 1.2340.
  */
 function numberText(value: number, decimal: CsvOptions['decimal']): string {
   const text = String(value).replace(/^-?[1-9]\d{0,2}\.\d{3}$/, digits => `${digits}0`)

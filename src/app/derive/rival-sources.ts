@@ -1,14 +1,16 @@
 /**
- * Warns if two calls of `derive` on one peer fill the same list from different inputs. Each deletes
- * the rows that its own input does not give, so such a list never has the rows of both.
+ * `derive` keeps an output list filled with rows that it computes from an input list. This file
+ * warns if two calls of it on one peer fill the same output from different inputs. Each call
+ * deletes the rows that its own input does not give, so the output never has the rows of both.
  */
 
 /** The lists of one collection that a derivation reads or writes. */
 export interface Side {
   readonly list: string
   /**
-   * The scopes of the collection that are used, such as teams. This is either their sorted names,
-   * or the name of another list, whose entries name them. It is `undefined` if neither is known.
+   * The scopes of the collection that are used, such as teams. An array has their names, sorted. A
+   * string is the name of another list, which has an entry for each scope. It is `undefined` if
+   * neither is known.
    */
   readonly scopes: readonly string[] | string | undefined
 }
@@ -33,6 +35,8 @@ export function warnOfRivals(own: Flow, running: readonly Flow[]): void {
 
 function overlap(one: Side, other: Side): boolean {
   if (one.list !== other.list) return false
+  // Unless both sides name their scopes, they count as overlapping only if they get their scopes
+  // from the same list, or if the scopes of both are unknown.
   if (typeof one.scopes !== 'object' || typeof other.scopes !== 'object')
     return one.scopes === other.scopes
   const scopes = new Set(one.scopes)

@@ -3,8 +3,9 @@
  * record in its history (its audit log), and no call of a hook (the app's trigger after a write).
  * Both would copy its data again.
  *
- * An erased user has a stored *lockout*. It always covers her private collections, and with
- * `entries` also the entries that she has authored in shared ones.
+ * Erasing a user stores a *lockout*, a record that says which of her data is erased. It always
+ * covers her private collections. If its flag `entries` is set, it also covers the entries that she
+ * has authored in shared collections. The id of such an entry ends in her name.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -45,9 +46,9 @@ export class ErasedEntries {
     const scope = list.split(/[:/]/)[1] ?? ''
     const user = isPrivate ? userOfKey(scope) : userOfId(id)
     if (user === undefined && !isPrivate) return false
-    // The lockout's key has the hash of the user's name. A private list normally has the name
-    // itself in its scope. For a long name the scope is `=HASH` instead, and the hash is taken from
-    // there.
+    // The key of a user's lockout is made from the hash of her name. Ada's private list is named
+    // after its collection and her scope, which is normally her escaped name. If that name is too
+    // long, the scope is `=HASH`. Then `user` is `undefined`, and the hash is what follows the `=`.
     const key = erasedKeyOfHash(user === undefined ? scope.slice(1, 64) : hashOf(user))
     return this.#cached(key + isPrivate, nowMs, async () => {
       const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
@@ -59,7 +60,8 @@ export class ErasedEntries {
   async #isDeleted(team: string): Promise<boolean> {
     const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
     const { value: about } = await teamListOf(this.#peer, team).get(aboutId, options)
-    // A team's list of members has a row `about` with its name, which only a delete takes away.
+    // A team's list of members has a row `about` with the team's name. Deleting the team keeps the
+    // row, but removes the name from it. Nothing else removes the name.
     return about !== undefined && about.name === undefined
   }
 

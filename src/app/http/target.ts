@@ -100,12 +100,14 @@ export class Target {
     return asText(name, this.name(name) ?? new Uint8Array())
   }
 
+  /** The values of the parameter `group`, which is the public name for a collection's scope. */
   scopes(): readonly string[] {
     return this.#all('group').map(scope => asText('group', scope))
   }
 
   /**
-   * The same request with another value for one parameter, as a URL that is relative to its own.
+   * Returns this request's URL with another value for one parameter. The result is relative: it is
+   * only the query, from the `?` on.
    */
   with(name: Option, value: Uint8Array): string {
     const query = [...this.#query.filter(([other]) => other !== name), [name, value] as const]

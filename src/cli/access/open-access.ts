@@ -1,6 +1,6 @@
 /**
- * Connects a command to the ring as its flags specify: the control socket of a peer on this
- * machine, or a client peer over the network.
+ * Connects a command to the cluster, in the way that its flags specify. It either uses the control
+ * socket of a peer that runs on this machine, or starts a client peer that joins over the network.
  */
 import type { Access, LocalAccess } from './access.ts'
 import { usageError } from '../shell/invocation/arguments.ts'

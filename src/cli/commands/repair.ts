@@ -78,8 +78,9 @@ function typedRange(invocation: Invocation): PartitionRange | undefined {
 async function rangeOf(access: Access, key: string | undefined): Promise<PartitionRange> {
   if (key === undefined) return { first: 0, last: (await access.ring()).partitions - 1 }
   const bytes = typedKey(key, '--key', true)
-  // `["list",""]` names a list, and is no whole key. Appending a zero byte makes it the key of an
-  // item, and every item of a list lies in the list's partition.
+  // `["list",""]` names a list, and is no whole key. With `true`, `typedKey` accepts it, and
+  // returns the prefix of the list's keys. Appending a zero byte makes it the key of an item, and
+  // every item of a list lies in the list's partition.
   const namesList = /^\[.*""\s*\]\s*$/s.test(key)
   const { partition } = await access.place(namesList ? concatBytes(bytes, Uint8Array.of(0)) : bytes)
   return { first: partition, last: partition }

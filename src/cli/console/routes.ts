@@ -56,7 +56,8 @@ function readingsOf(dependencies: ConsoleDependencies): Routes<Readings> {
   return {
     overview: async (_, signal) => {
       const found = await listsOf(dependencies, signal)
-      // The lists that can be read are shown also while the owners of one team are away.
+      // Reading the teams fails if the servers that store one of them are unreachable. The overview
+      // then still shows the lists that it has found.
       const teams = await teamsAmong(dependencies, found.internalLists, signal).catch(
         () => undefined
       )
@@ -82,7 +83,7 @@ function readingsOf(dependencies: ConsoleDependencies): Routes<Readings> {
   }
 }
 
-/** A change goes on when its page is closed, so it takes no signal. */
+/** These routes take no abort signal, so a write goes on if the operator closes the page. */
 function changesOf(dependencies: ConsoleDependencies): Routes<Changes> {
   const applyAndReport = async <Result>(
     change: Change,

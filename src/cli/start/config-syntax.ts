@@ -66,8 +66,9 @@ export function parseJsonSource(text: string): Node | Problem {
 }
 
 /**
- * Explains a word that is no JSON. The message does not quote it, because the file may be that of
- * the secret, named by mistake.
+ * Explains a word that is no JSON. The message does not quote the word. A user may have given the
+ * file with the cluster's secret as the configuration by mistake, and the secret must not be
+ * printed.
  */
 function strayWord(word: string): string {
   if (/^[#;]/.test(word)) return 'a comment begins with // in this file'

@@ -22,9 +22,10 @@ export class FileCarrier {
   }
 
   /**
-   * Resolves when the target has the file, or when each source has said that it lacks the file. The
-   * target is asked first. So Ben downloads nothing that Ada has carried already, or that the
-   * target's quota would refuse.
+   * Resolves when the target has the file, or when each source has said that it lacks the file.
+   * Before any download, the target is asked for the state of the upload. That tells whether it has
+   * the file, and fails if its quota would refuse the file. So Ben downloads nothing that Ada has
+   * carried already, or that he could not upload.
    */
   async carry(name: string, sources: readonly Album[], signal: AbortSignal): Promise<void> {
     if ((await this.#target.uploadState(name, signal)).isStored) return

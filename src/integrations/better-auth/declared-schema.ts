@@ -19,6 +19,7 @@ export function schemaOf(options: BetterAuthOptions): Schema {
   for (const [table, { fields, indexes: compound = [] }] of Object.entries(tables)) {
     const indexes = new Map<string, Index>()
     const addIndex = (names: readonly string[], isUnique = false): void => {
+      // Where the same fields are indexed twice, the unique index wins.
       if (isUnique || !indexes.has(names.join()))
         indexes.set(names.join(), { fields: names.map(name => storedName(table, name)), isUnique })
     }
@@ -28,6 +29,7 @@ export function schemaOf(options: BetterAuthOptions): Schema {
         unique === true || index === true || implicitIndexes[table]?.includes(name) === true
       if (name !== 'id' && (isSearched || target !== undefined)) addIndex([name], unique)
       const onDelete = target?.onDelete ?? 'cascade'
+      // Only a foreign key by which a delete changes other rows is recorded as a reference.
       if (target === undefined || (onDelete !== 'cascade' && onDelete !== 'set null')) continue
       const to = { table: target.model, field: storedName(target.model, target.field) }
       references.push({ field: storedName(table, name), to, onDelete })

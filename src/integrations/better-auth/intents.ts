@@ -26,15 +26,16 @@ export interface Intent {
 
 /**
  * The kind of a change, which is its priority. A server whose disk fills up refuses sign-ups first,
- * and removals last. It tells them apart by `signUpMark` in the record's key, and by
- * `accountRemovalMark` at the end of its value.
+ * and removals last. So that the server can tell the kinds apart, a sign-up's intent record has
+ * `signUpMark` in its key, and a removal's has `accountRemovalMark` at the end of its value. That
+ * mark is whitespace, so the value stays valid JSON.
  */
 export type Purpose = 'sign-up' | 'change' | 'removal'
 
 /** An intent record of this age belongs to a change that was interrupted. */
 export const abandonedAfterMs = 3_600_000
 
-/** Returns a function that deletes the intent record. */
+/** Stores the intent record, and returns a function that deletes it. */
 export async function writeIntent(
   store: Store,
   intent: Intent,
@@ -49,6 +50,7 @@ export async function writeIntent(
   return () => peer.delete(key, context, write)
 }
 
+/** Cleans up after each interrupted change, and then deletes its intent record. */
 export async function finishAbandoned(
   store: Store,
   cleanUp: (intent: Intent) => Promise<void>

@@ -1,6 +1,7 @@
 /**
  * React's hook for editing a team's collections on a server-rendered page. Until the session has
- * opened, an edit is shown on top of the rendered rows, and waits for the peer.
+ * opened, the page has no peer. An edit is then shown on top of the rows that the server has
+ * rendered, and is written once the peer exists.
  */
 import { useEffect, useInsertionEffect, useRef, useState } from 'react'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -16,7 +17,10 @@ import type { Team } from '../../app/members/types.ts'
 
 type Calls = 'put' | 'update' | 'delete' | 'can'
 
-/** `put`, `update`, `delete` and `can` of each collection of a team that has a data type. */
+/**
+ * `put`, `update`, `delete` and `can` for each of a team's collections whose values have a data
+ * type.
+ */
 export type TeamEdits<Rules extends AppRules, All = TeamCollections<Rules>> = {
   readonly [Name in keyof All]: Pick<All[Name], Calls & keyof All[Name]>
 }
@@ -24,9 +28,9 @@ export type TeamEdits<Rules extends AppRules, All = TeamCollections<Rules>> = {
 type Rows = Readonly<Record<string, Rendered | undefined>>
 
 /**
- * Does for each collection of a model's team what `useEdits` does for one, and adds `can`. So they
- * work before the session has opened. `initial` has the rendered rows under the names of their
- * collections. Throws `ERR_OPTIONS` for a team that has no model.
+ * Returns `put`, `update`, `delete` and `can` for each collection of a team. Like the calls of
+ * `useEdits`, they work even before the session has opened. `initial` has the rendered rows under
+ * the names of their collections. Throws `ERR_OPTIONS` for a team that has no model.
  *
  * @example const { jobs } = useTeamEdits(useTeams(session, model).teams[0]!)
  */

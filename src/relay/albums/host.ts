@@ -2,9 +2,10 @@
  * The dependencies of an `Album`, which holds one group's files at a relay. Node.js and a
  * Cloudflare Worker provide them in different ways.
  *
- * When a group replaces its invite link, it gets a new album. That album does not copy the files,
- * but *borrows* them from the old one, its *neighbour*, which stays their *home* and keeps their
- * bytes (`sharing.ts`).
+ * When a group replaces its invite link, it gets a new album. The new album does not copy the
+ * files, but *borrows* them (`sharing.ts`). The album to which a file was uploaded is the file's
+ * *home*, and keeps its bytes. An album *lists* the files that its group wants it to keep, whether
+ * they are borrowed or its own. Any other album that it calls is a *neighbour*.
  */
 import type { HashFunction } from '../../dynamo/core/bytes/hash.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -15,9 +16,9 @@ import type { FileLedger } from './quotas.ts'
 export type AlbumBucket = Pick<Bucket, 'replace' | 'read' | 'list' | 'delete'>
 
 /**
- * Orders the writes to a bucket, and stops a relay process once a newer process has taken that
- * bucket over. On Node.js, albums use the same fence as the mailboxes, their `Claim`. In a Worker,
- * the fence is a plain counter.
+ * Gives the objects that are written to a bucket an order. It also stops a relay process once a
+ * newer process has taken that bucket over. On Node.js, albums share the fence of the mailboxes,
+ * which is the class `Claim`. In a Worker, the fence is a plain counter.
  */
 export interface Fence {
   /** Returns a stamp for a new object: 20 hexadecimal digits that sort after all earlier stamps. */
@@ -61,7 +62,7 @@ export interface AlbumHost {
   readonly limits: FileLimits
   readonly sha256: HashFunction
   readonly fence: Fence
-  /** Knows the size of all albums, and applies the quotas of each address and of the relay. */
+  /** Knows the size of all albums, and applies the quotas of each IP address and of the relay. */
   readonly ledger: FileLedger
   readonly hasMailbox: (id: string) => Promise<boolean>
   readonly neighbour: (id: string) => Neighbour

@@ -52,6 +52,7 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     this.wake()
     this.#shownMs = this.monotonicMs()
     this.#trueMs = this.#time.nowMs + forMs
+    // Wall time is computed from monotonic time, so the skew makes up for the time that it stops.
     this.wallSkewMs += forMs
   }
 
@@ -76,7 +77,10 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     return ((deadlineMs - this.monotonicMs()) * 1000) / this.#ratePerMille + 0.001
   }
 
-  /** True for a clock that has never run at another rate. */
+  /**
+   * True for a clock whose monotonic time is true time: it runs at the normal rate, and is neither
+   * ahead nor behind.
+   */
   #isTrue(): boolean {
     return this.#ratePerMille === 1000 && this.#trueMs === this.#shownMs
   }

@@ -6,8 +6,9 @@
  * few times a minute. One machine (`host`) may run many peers, so it has a higher limit for all its
  * ports together.
  *
- * Dials through a relay have their own count for that relay's port. Otherwise, dials to closed tabs
- * would use up the budget for reaching the relay itself.
+ * Dials through a relay have their own count for that relay's port. Say that Ada keeps dialling
+ * Ben's tab through a relay after he has closed it. With a shared count, those dials would use up
+ * her budget for reaching the relay itself.
  */
 import { dialsOfHostPerMinuteMax, dialsPerMinuteMax } from '../../../dynamo/core/limits.ts'
 

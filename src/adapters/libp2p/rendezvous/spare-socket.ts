@@ -3,9 +3,10 @@
  *
  * Silence alone cannot tell a dead path from a slow one. But a slow link or a busy relay delays the
  * second socket, the *spare*, too. So the spare measures how long it takes until the relay's first
- * message (the *challenge*) arrives, and then waits that long again, within `graceMs`. Only if the
- * first socket is still silent is it given up. Until then the spare does not register with the
- * relay, and disturbs nothing.
+ * message (the *challenge*) arrives, and then waits as long again, though no shorter or longer than
+ * `graceMs` allows. If the first socket receives anything meanwhile, `relay-socket.ts` closes the
+ * spare. Otherwise the spare replaces the first socket. Until then the spare does not register with
+ * the relay, and disturbs nothing.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { EarlyDial } from '../early-dial.ts'

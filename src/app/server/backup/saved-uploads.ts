@@ -12,7 +12,10 @@ import { registerOriginal } from '../../files/server/wrapped-storage.ts'
 
 /** Paths are below the folder of uploads. Neither call rejects. */
 export interface UploadsBackup {
-  /** Resolves when the next segment of the backup includes the changes to these paths. */
+  /**
+   * Resolves when the backup's next *segment* includes the changes to these paths. A segment is
+   * one batch of changes that the backup stores.
+   */
   changed(paths: readonly string[]): Promise<void>
   /** Resolves when the bucket has this file, or counts as unreachable. */
   saved(path: string): Promise<void>
@@ -34,11 +37,12 @@ export function withBackup(storage: FileStorage, backup: UploadsBackup | undefin
       copy: (from, to) => extended.copy(from, to).then(() => backup.saved(to)),
       delete: async path => {
         await extended.delete(path)
-        // A delete changes three paths: it leaves a tombstone, and removes the file and its
-        // receipt.
+        // A delete changes three paths: it leaves a tombstone, and removes the file and the receipt
+        // of its upload (in `arrivalsFolder`).
         await backup.changed([`${tombstonesFolder}/${path}`, path, `${arrivalsFolder}/${path}`])
       },
-      // An *arrival* is the receipt that says that an upload has reached the server.
+      // An *arrival* is the receipt that says that an upload has reached the server. `add` reports
+      // the receipt to the backup, but does not wait for it.
       arrivals: {
         ...arrivals,
         add: path =>

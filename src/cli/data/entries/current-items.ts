@@ -19,7 +19,10 @@ export interface Current {
 }
 
 const keysPerRequest = 512
-/** The default timeout is long, because each request waits behind hundreds of the same command. */
+/**
+ * The default timeout is long, because a bulk command makes hundreds of requests at once, and each
+ * may have to wait for the others.
+ */
 const timeoutMsDefault = 30_000
 
 export const bulkFlags: Flags = {
@@ -45,6 +48,7 @@ export async function* currentKeys(
   for (let from = 0; from < keys.length; from += keysPerRequest)
     for await (const page of access.getMany(keys.slice(from, from + keysPerRequest), options)) {
       if (page.from !== 'owners') throw ownersAwayError()
+      // In a page of `getMany`, `item` is the whole key.
       for (const { item, siblings, context } of page.items) yield { key: item, siblings, context }
     }
 }

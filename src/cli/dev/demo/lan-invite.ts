@@ -13,8 +13,8 @@ export async function printLanInvite(
   { links: [link = '', ...others], fingerprint }: LanInvite,
   terminal: Terminal
 ): Promise<void> {
-  // The block characters draw the light squares of the code. The colours are forced, because a
-  // light theme would invert it.
+  // The block characters draw the light squares of the QR code. So the text is forced to white on
+  // black: in a terminal with dark text on a light background, the code would be inverted.
   const hasColours = terminal.stdoutIsTerminal && (terminal.environment['NO_COLOR'] ?? '') === ''
   const rows = renderUnicodeCompact(link, { border: 2 })
     .split('\n')

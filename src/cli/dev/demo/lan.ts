@@ -20,8 +20,9 @@ const virtualBridge =
   /^(docker|br-|bridge|virbr|vmnet|vbox|vEthernet|VirtualBox|VMware|lx[cd]br|podman|zt|ZeroTier|feth|tap)/
 
 /**
- * The private IPv4 addresses of this machine, with those of containers, VMs and VPNs last.
- * A tunnel has no MAC address, and is left out. Throws `ERR_LISTEN` if none remains.
+ * The private IPv4 addresses of this machine, with those of virtual network cards (of containers,
+ * VMs and some VPNs) last. An interface without a MAC address, such as a VPN's tunnel, is left out
+ * altogether. Throws `ERR_LISTEN` if none remains.
  */
 export function lanHosts(interfaces = networkInterfaces()): readonly string[] {
   const hosts = Object.entries(interfaces)
@@ -44,5 +45,6 @@ export function lanHosts(interfaces = networkInterfaces()): readonly string[] {
 export function provesSecret(authorization: string | undefined, secret: string): boolean {
   const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest()
   const expected = `Bearer ${sha256(`dynamesh demo ${secret}`).toString('hex')}`
+  // Both sides are hashed, because `timingSafeEqual` needs two inputs of the same length.
   return timingSafeEqual(sha256(authorization ?? ''), sha256(expected))
 }

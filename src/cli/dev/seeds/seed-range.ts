@@ -1,6 +1,6 @@
 /**
- * Runs many seeds on all threads of a pool, until the range, the time, or the failure limit is used
- * up.
+ * Runs the simulator once for each random seed of a range, on all threads of a pool. It stops early
+ * when the time is up, or when enough runs have failed.
  */
 import { addTotals, noTotals, type SimulationTotals } from '../../../simulation/run/totals.ts'
 import type { ReportedRun } from './jobs.ts'

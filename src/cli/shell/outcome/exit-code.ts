@@ -80,9 +80,9 @@ export function interruptedCode(interrupted: AbortSignal): number {
 }
 
 /**
- * The exit code that `error` ends the process with. If the cluster does not let the peer in, only
- * `start` exits with 1. Other commands use another code for that, because for `get`, 1 means that
- * the key has no value.
+ * The exit code that `error` ends the process with. If the cluster does not let the peer in,
+ * `start` exits with 1, after which the systemd unit does not restart it. Other commands use
+ * another code for that refusal, because for `get`, 1 means that the key has no value.
  */
 export function exitCodeOf(error: unknown, command: string): number {
   if (!isStoreError(error)) return exitCode.internal

@@ -50,8 +50,8 @@ export function failureText(command: string, error: StoreError, isVerbose: boole
 function adviceFor({ code, details }: StoreError): string | undefined {
   // A repair asks all owners, so it has no flags for a quorum. Its message says what to do.
   if ('unfinished' in details) return undefined
-  // A backup whose lease another server holds has this code too, and the advice about the folder
-  // would be wrong for it.
+  // This code is also used when another server holds the lease on a backup. That error has no
+  // `location`, and the advice about the data folder would be wrong for it.
   if (code === 'ERR_STORE_LOCKED' && !('location' in details)) return undefined
   return ADVICE[code]
 }

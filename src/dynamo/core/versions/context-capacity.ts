@@ -5,7 +5,8 @@
  * capacity, and is marked as long by a reserved dot. Groups of browsers need that capacity, because
  * each page load that writes a key is a new actor (`long-contexts.ts`).
  *
- * Only the engine asks these questions, so this file stays out of a page's first script.
+ * Only the engine calls these functions. They have a file of their own so that a page need not load
+ * them before its first draw.
  */
 import { contextActorsMax, longContextActorsMax } from '../limits.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -14,7 +15,10 @@ import { joinVectors, vectorOf } from './version-vector.ts'
 
 const markerVector = vectorOf([[markerDot.actor, { counter: markerDot.counter, stamp: 0 }]])
 
-/** How many actors the context can remember, besides those of current siblings. */
+/**
+ * How many actors the context can remember. The actors that wrote the key's current siblings are
+ * kept in addition to this number.
+ */
 export function actorsMaxOf(context: CausalContext): number {
   return isLong(context) ? longContextActorsMax : contextActorsMax
 }

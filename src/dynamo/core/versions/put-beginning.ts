@@ -15,9 +15,9 @@ import type { Seen, SupersededWrite } from './record.ts'
 /**
  * Returns the context of a put with the right marker:
  * - The writer has read a value with a marker. The put changes that value, and keeps the marker.
- * - She has read a marker but no write. That says that the value has expired or was deleted, so the
- *   put begins a new one, with a new marker. A page that is still starting gives such a context
- *   (`store/peer/tabs/early-reads.ts`).
+ * - Her context has only a marker, and names no real write. Such a context means that the value has
+ *   expired or was deleted, so the put begins a new value, with a new marker. A page that is still
+ *   starting gives such a context (`store/peer/tabs/early-reads.ts`).
  * - She has read no marker. If the put has an expiry, it makes the key's first marker.
  */
 export function seenByPut(seen: Seen, wallMs: number, expiresAtMs: number): Seen {
@@ -37,8 +37,9 @@ export function afterEnd(seen: Seen, wallMs: number): Seen {
 }
 
 /**
- * Moves the writer's own marker, which is the first in the list, to the front, so that it survives
- * when the list is truncated. It drops the markers of earlier writers.
+ * Moves the writer's own marker to the front of `writes`, so that it survives when the end of the
+ * list is cut off. The list may have several markers among its real writes. The first of those
+ * markers is the writer's own. The others come from earlier writers, and are dropped.
  */
 export function beginningFirst(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   const own = writes.find(isBeginning)

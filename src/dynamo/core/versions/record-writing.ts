@@ -11,12 +11,14 @@ const RECORD_BYTES_MIN = 128
 /**
  * Writes the fields of a record into the current message.
  *
- * @throws `ERR_VALUE_TOO_LARGE`: what could not be read back is not written
+ * @throws `ERR_VALUE_TOO_LARGE` for a value beyond `valueBytesMax`, which the decoder would refuse
  */
 export function writeRecord(out: Writer, record: StoredRecord): void {
   const { context, siblings } = record
   out.message(1, nested => writeContext(nested, context))
   for (const sibling of siblings) {
+    // The second argument guesses the sibling's size: its value, and about 48 bytes of other
+    // fields. After a good guess, the writer need not move the bytes to fit their length in front.
     const start = out.begin(
       2,
       48 + (sibling.value instanceof Uint8Array ? sibling.value.length : 0)
@@ -44,6 +46,7 @@ function writeSibling(out: Writer, sibling: Sibling): void {
   out.message(1, nested => writeDot(nested, sibling.dot))
   out.hex(2, sibling.request)
   out.uint(3, sibling.wallTime)
+  // `true` writes the field even for an empty value, which would otherwise read as a tombstone.
   if (value instanceof Uint8Array) out.bytes(4, value, true)
   // A record may have only the size of a large value, whose bytes are stored or sent separately.
   else if (value !== undefined) out.uint(5, value.length)
@@ -52,6 +55,10 @@ function writeSibling(out: Writer, sibling: Sibling): void {
   out.uint(8, sibling.expiresAtMs ?? 0)
 }
 
+/**
+ * The first size of the buffer in `encodeRecord`. It is more generous than `recordBytesGuess`, and
+ * also counts the context and the superseded writes.
+ */
 function sizeGuess(record: StoredRecord): number {
   const dots = record.context.vector.size + record.context.loose.length
   return record.siblings.reduce(

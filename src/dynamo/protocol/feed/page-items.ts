@@ -2,9 +2,9 @@
  * The encoding of the items in a *page*, which is one batch of a list's change feed. An item is a
  * key with its record.
  *
- * The owner that serves the feed encodes and compresses the items (`page-packer.ts`), and the
- * follower restores them with `unpackItems`. All keys of a list begin with the same prefix, so a
- * page leaves it out.
+ * The owner that serves the feed encodes and compresses the items (`page-packer.ts`), and the peer
+ * that reads the feed restores them with `unpackItems`. All keys of a list begin with the same
+ * prefix, so a page leaves it out.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader } from '../../core/bytes/codec.ts'
@@ -36,7 +36,8 @@ export function unpackItems(prefix: Uint8Array, packed: Uint8Array): readonly Ke
 
 /**
  * Estimates the bytes that the item takes in memory, after `forReaders` has trimmed it. Apart from
- * the key and the values, it counts 36 bytes for each write that the record mentions.
+ * the key and the values, it counts 36 bytes for each write that the record mentions. A sibling's
+ * own write counts twice, as it has both a dot and a request id.
  */
 export function bytesOfItem({ key, record }: KeyCopy, namesMax = 0): number {
   const { context, siblings } = forReaders(record, namesMax)
@@ -48,13 +49,16 @@ export function bytesOfItem({ key, record }: KeyCopy, namesMax = 0): number {
 }
 
 /**
- * Trims a record for sending to followers. Each of its concurrent values (*siblings*) lists the
- * writes that it has overwritten, and that list is often larger than the value.
+ * Trims a record for the readers of a feed. Each of its concurrent values (*siblings*) has a list
+ * that names the writes which it has superseded, and that list is often larger than the value.
  *
- * If there is only one sibling, its list is cut to the first `namesMax` entries, plus the
- * *unconfirmed* ones, for which the record's vector clock cannot stand in
- * (`dynamo/core/versions/client-dots.ts`). Several siblings keep their whole lists, which decide
- * which of them are shown.
+ * If there is only one sibling, just the first `namesMax` entries of its list are sent. A reader
+ * can tell from the record's vector clock that the other writes are superseded. The exception is an
+ * *unconfirmed* entry, which has a placeholder instead of a real dot. An example is a write that a
+ * client claims to have read, but that the coordinator did not know. The vector clock says nothing
+ * about such an entry, so it is always sent.
+ *
+ * Several siblings keep their whole lists, because those decide which of the siblings are shown.
  */
 export function forReaders(record: StoredRecord, namesMax: number): StoredRecord {
   const [only] = record.siblings

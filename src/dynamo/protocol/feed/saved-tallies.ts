@@ -5,8 +5,9 @@
  * They are stored as a *trailer*: they follow their partition's Merkle hash, in the same row
  * (`partition/partition-sums.ts`). The first write to a partition overwrites that row with a dirty
  * mark, in the same batch, which erases the trailer. Older releases, which know no trailers, do
- * that too. The row is also ignored after the repair of a damaged storage. So a tally that is read
- * from the disk is never stale.
+ * that too. The repair of a damaged storage may lose records without such a write, so it clears the
+ * flag `isComplete`, without which all these rows are ignored. So a tally that is read from the
+ * disk is never stale.
  */
 import { keyBytesMax, scanPageRows } from '../../core/limits.ts'
 import { trailerOfRow, type StoredHashes } from '../partition/partition-sums.ts'
@@ -24,7 +25,10 @@ export interface SavedTally extends Totals {
   readonly room: number
 }
 
-/** The tally of a shorter list is not saved, because one page of a scan computes it again. */
+/**
+ * The tally of a list with fewer items than this is not saved, because one page of a scan computes
+ * it again.
+ */
 export const savedItemsMin: number = scanPageRows
 /** Bounds the size of a partition's hash row. The longest lists of the partition are saved. */
 const savedListsMax = 64

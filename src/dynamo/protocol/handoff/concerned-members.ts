@@ -1,6 +1,6 @@
 /**
- * Chooses the members that this peer must query before its join or leave is complete
- * (`completion.ts`).
+ * Before its join or leave is complete, a peer asks other members to confirm that no copies are
+ * left to move between them and it (`completion.ts`). This class chooses the members to ask.
  *
  * In a small cluster, where this peer is connected to every member, those are all members that
  * store data. In a large one, only those are asked that its data may come from or go to: the owners
@@ -27,6 +27,7 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
   peers(): readonly PeerId[] {
     const { routing, membership, neighbourhood } = this.dependencies
     const ring = routing.ring()
+    // A member is *distant* if this peer keeps no connection to it, as in a large cluster.
     if (!neighbourhood.hasDistant) return storingMembers(membership.view, routing.self)
     if (this.#cached?.ring !== ring) this.#cached = { ring, peers: this.#ownersWithAndWithout() }
     if (this.#cached.peers.length > 0) return this.#cached.peers
@@ -45,6 +46,7 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
     const others = ring.members.filter(({ peerId }) => peerId !== routing.self)
     const isInRing = others.length < ring.members.length
     const own = membership.view.get(routing.self)
+    // `ring` either has this peer or lacks it. `otherRing` is the opposite case.
     const otherRing = neighbourhood.ringOf(
       isInRing || own === undefined ? others : [...others, own]
     )

@@ -1,7 +1,7 @@
 /**
  * Ranks keys for `dynamesh top`, in three ways: by their number of requests, by their size, and by
- * their conflicts. Several owners report on the same key, so their figures are merged (`leaders`)
- * before they are ranked (`ranked`).
+ * their conflicts. Several owners report on the same key, so their figures are merged before they
+ * are ranked. `leaders` merges them and keeps the top keys, and `ranked` sorts those.
  */
 import { compareBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { topKeysMax } from '../../core/limits.ts'
@@ -20,6 +20,8 @@ export function ranked(all: readonly KeyStats[], limit: number): Rankings {
   return {
     hottest: by(({ reads, writes }) => reads + writes),
     largest: by(({ bytes }) => bytes),
+    // `siblings` is how many concurrent values the key has now. `conflicts` is how many writes a
+    // minute have lately left it with more than one.
     conflicting: by(({ siblings, conflicts }) => Math.max(siblings - 1, 0) + conflicts)
   }
 }

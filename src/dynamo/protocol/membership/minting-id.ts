@@ -7,12 +7,12 @@
  * a write and before storing it, or the storage may come from a backup, a snapshot or a copy.
  * Minting that dot again would silently lose one of the two writes.
  *
- * To prevent that, each run takes a new id, which adds one version vector entry to each key that it
- * writes. A script that runs every minute would soon fill the vectors that way. So a clean stop
- * saves the id in its last write, when every dot is on the disk. The next run reuses the id on two
- * conditions: the stopped run began only minutes ago, and the storage does not report that it may
- * be a copy. The time limit keeps an older backup from bringing back an id that has been used
- * since.
+ * To prevent that, a run normally takes a new id. But each id adds an entry to the vector clock of
+ * every key that it writes, so a script that runs every minute would soon fill those clocks.
+ * Therefore a clean stop saves the id in its last write, when every dot is on the disk. The next
+ * run reuses the id on two conditions: the stopped run began only minutes ago, and the storage does
+ * not report that it may be a copy. The time limit keeps an older backup from bringing back an id
+ * that has been used since.
  *
  * One case is not covered: a snapshot of the whole disk is taken after such a short run, the peer
  * runs again, and the snapshot is restored within those minutes. The saved id is then used twice.

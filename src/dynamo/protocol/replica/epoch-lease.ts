@@ -10,8 +10,10 @@
  *
  * Epochs are reserved (*leased*) in storage a block at a time, so that a new copy costs no extra
  * write. No crash makes an epoch repeat: the end of a block is durable before its first epoch is
- * used, and a restart begins after the last block. A storage that lost the lease gets a new replica
- * id, and begins after the epochs of its copies.
+ * used, and a restart begins after the last block.
+ *
+ * If damage to the storage loses the lease, the peer takes a new replica id, which is also part of
+ * the actor id. Its epochs then begin above the highest one among the copies that it still has.
  */
 import { assert } from '../../core/errors.ts'
 import { epochLeaseSize } from '../../core/limits.ts'

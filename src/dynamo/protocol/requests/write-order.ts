@@ -5,8 +5,11 @@
  *
  * Say that a caller puts "red" and then "blue". Ada coordinates the first put, and Ben, whose clock
  * is behind, the second. If Ben does not have "red" yet, he gives "blue" an earlier time, and "red"
- * wins. So the caller's peer remembers the time of "red", and tells Ben to exceed it. It also
- * remembers each key's latest *open* put, one that has not ended, for the next put to wait for.
+ * wins. So the caller's peer remembers the time of "red", and tells Ben to exceed it.
+ *
+ * The order would also be lost if "blue" overtook "red" on its way to a coordinator. So the
+ * caller's peer remembers each key's latest *open* put, which is one that has begun and not ended.
+ * The next put of the key waits for it wherever it could overtake it (`put-request.ts`).
  */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
@@ -23,7 +26,7 @@ export class WriteOrder<Put extends object> {
   readonly #latestOpen = new InFlightMap<string, Put>()
   readonly #latestAcknowledged = new RecentMap<string, Acknowledgement>(callsAtOnceMax)
 
-  /** Returns the open put that the new one must not overtake. */
+  /** Call when a put begins. Returns the key's previous open put, which it must not overtake. */
   began(key: string, put: Put): Put | undefined {
     const earlier = this.#latestOpen.get(key)
     this.#latestOpen.set(key, put)
@@ -31,8 +34,9 @@ export class WriteOrder<Put extends object> {
   }
 
   /**
-   * Call when a put has ended. `earlier` is the put before it if that is still open, as when a put
-   * is aborted while it waits for that one.
+   * Call when a put has ended. `earlier` is the key's previous put, if that is still open. Say that
+   * "blue" is aborted while it waits for "red". Then "red" is the latest open put again, and the
+   * next put must not overtake it.
    */
   ended(key: string, put: Put, earlier: Put | undefined): void {
     if (this.#latestOpen.get(key) !== put) return
@@ -41,11 +45,15 @@ export class WriteOrder<Put extends object> {
   }
 
   acknowledged(key: string, answer: Acknowledgement): void {
-    // A coordinator that only repeats a write answers without a time.
+    // The time is 0 if the put was a retry of a write that the coordinator had stored already.
     if (answer.wallTime > 0) this.#latestAcknowledged.set(key, answer)
   }
 
-  /** The hybrid time that the next put must exceed, or 0 if its coordinator need not be told. */
+  /**
+   * Returns the hybrid time of the key's last acknowledged put, which the next put must exceed.
+   * Returns 0 if there is no need: `coordinator` has stored that earlier put, and so knows its
+   * time, or the new put's context covers it, and so supersedes it whatever the times are.
+   */
   timeToExceed(key: string, { context }: Seen, coordinator: PeerId): number {
     const latest = this.#latestAcknowledged.get(key)
     if (latest?.dot === undefined || latest.acknowledged.includes(coordinator)) return 0

@@ -18,7 +18,8 @@ export class Entries {
 
   /**
    * `database` is the name of the database with the app's groups. The entries of all apps at an
-   * origin share one store, in which that name tells them apart.
+   * origin are stored together in another database, `databaseName`. There, `database` tells which
+   * app an entry belongs to.
    */
   constructor(database: string) {
     this.#database = database
@@ -76,6 +77,7 @@ export class Entries {
       id: this.#idOf(group),
       database: this.#database,
       group,
+      // A random id for this device, which it uses only in this group.
       device: toHex(realEnvironment.randomBytes(deviceBytes)),
       lastNumber: 0,
       isWanted: false,

@@ -3,7 +3,7 @@
  *
  * In a group that she does not own, an owner has to confirm it. But whoever has found Ben's phone
  * can ask for a lockout in his name too, to shut Ben himself out. So each request has a code. Ben
- * reads his to the owner Ada, as in a call, and she confirms the request with the same code.
+ * reads his to the owner Ada, as in a call, and she confirms only the request that shows this code.
  */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
@@ -15,7 +15,8 @@ import { useDialogs, type GroupProps } from './provider.tsx'
 
 /**
  * Shows the user's code while her lockout waits, and lets an owner confirm the requests of others.
- * Whoever has the lost phone can ask too, and only the code tells the two apart.
+ * Whoever has the lost phone can ask for a lockout too, and only the code tells the user's request
+ * from the finder's.
  *
  * @example const banners = <LockoutBanners group={group} peer={peer} />
  */

@@ -16,8 +16,9 @@ import { useDialogs, type Closable } from './provider.tsx'
 type ProfileProps = Closable & { readonly onWarning: (text: string) => void }
 
 /**
- * Sets the user's name, shows her device link, and locks a lost phone out. `onWarning` gets a sentence
- * that names the groups which the lost phone keeps. Show it to the user.
+ * Sets the user's name, shows her device link, and locks a lost phone out. `onWarning` gets a
+ * sentence that names the groups that the lost phone could not be locked out of. Show it to the
+ * user.
  *
  * @example const dialog = <ProfileDialog onWarning={alert} onClose={close} />
  */
@@ -29,6 +30,7 @@ export function ProfileDialog({ onWarning, onClose }: ProfileProps): ReactNode {
   const [isLockedOut, setLockedOut] = useState(false)
   const showLink = () => groups.people.deviceLink(page).then(setLink)
   const lockOut: Change = async options => {
+    // `unlockable` has the ids of the groups that the phone can *not* be locked out of.
     const { unlockable } = await groups.people.lockOut(options)
     const stillOpenToPhone = all.filter(({ id }) => unlockable.includes(id))
     if (stillOpenToPhone.length > 0)

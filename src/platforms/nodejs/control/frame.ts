@@ -1,10 +1,11 @@
 /**
- * One request or answer on the control socket that carries a value: a JSON head with the metadata,
- * then raw bytes.
+ * The *control socket* is the local socket on which the command line talks HTTP to a running peer.
+ * A *frame* is the body of a request or an answer that carries a value there. It has a JSON head
+ * with the metadata, and then the value's raw bytes.
  *
- * Layout: length of the head (4 bytes, big-endian), the head (UTF-8 JSON object), the bytes. A
- * context can be larger than what HTTP allows in a header, and base64 would cost a third more for
- * values; hence not headers and not JSON alone.
+ * Layout: length of the head (4 bytes, big-endian), the head (UTF-8 JSON object), the bytes. The
+ * metadata is not sent in HTTP headers, because a context can be larger than a header may be. The
+ * value is not put into the JSON, because base64 would make it a third larger.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
@@ -13,7 +14,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 /** Longest head in bytes; a longer one is refused. */
 export const headBytesMax: number = 4 * 1024 * 1024
 
-/** A decoded frame; `bytes` is a view. */
+/** A decoded frame; `bytes` is not a copy, but shares the memory of the encoded frame. */
 export interface ControlFrame {
   readonly head: Readonly<Record<string, unknown>>
   readonly bytes: Uint8Array

@@ -1,4 +1,7 @@
-/** Formats the metrics of the mailboxes for Prometheus. No metric names a mailbox or an address. */
+/**
+ * Formats the metrics of a relay's mailboxes for Prometheus. No metric names a mailbox or an IP
+ * address.
+ */
 import { countsBy, metric } from '../../../store/support/prometheus-text.ts'
 import type { MailboxCounts } from '../../mailboxes/mailbox-store.ts'
 import { shortageReasons } from '../../mailboxes/quotas.ts'
@@ -11,6 +14,8 @@ export function mailboxMetrics(
 ): string {
   const requests = countsBy('call', ['list', 'wait', 'read', 'append'], routes.requests)
   const traffic = countsBy('direction', ['received', 'sent'], routes.meter.traffic)
+  // `events` counts both why mailboxes were emptied, and which quotas have refused a request. Each
+  // `countsBy` takes only the reasons that it is given.
   const emptied = countsBy('reason', ['expired', 'damaged'], events)
   const refusals = [
     ...countsBy('reason', shortageReasons, events),

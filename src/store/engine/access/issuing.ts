@@ -12,7 +12,10 @@ import { ticketText } from './ticket-text.ts'
 
 const clientTicketMsDefault = 3_600_000
 
-/** `options` are `TicketOptions`. Throws `ERR_OPTIONS`. */
+/**
+ * `key` is the key pair of the *authority*, whose signature the cluster accepts on tickets.
+ * `options` are `TicketOptions`. Throws `ERR_OPTIONS`.
+ */
 export function issuedTicket(
   key: Identity,
   options: unknown,
@@ -75,8 +78,9 @@ export function issuedTicket(
     )
   return ticketText({
     ticket,
-    // With this key, members authenticate the contexts that they hand to callers. It is derived
-    // from the authority's key, so all members get the same one. A client does not get it.
+    // Members use `contextKey` to authenticate the contexts that they hand to callers. It is
+    // derived from the authority's key pair, so all members get the same `contextKey`. A client
+    // does not get it.
     contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts')))
   })
 }

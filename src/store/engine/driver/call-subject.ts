@@ -15,8 +15,8 @@ export interface CallSubject {
    */
   readonly request?: () => RequestId
   /**
-   * The key of a write, if it must stay in order with earlier writes of that key which wait for a
-   * retry after an overload (`paused-writes.ts`).
+   * The key of a write that must not overtake earlier writes of that key. If an overload has
+   * refused one of those, this write waits for its retry (`paused-writes.ts`).
    */
   readonly key?: Uint8Array
   readonly signal: AbortSignal | undefined

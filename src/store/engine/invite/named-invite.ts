@@ -14,8 +14,9 @@ const joinMax = 16
 /**
  * Reads a link to a cluster that has a name of its own and servers, as the demo has. Returns
  * `undefined` if the link has no such invite. Anybody can send a link with the name of your cluster
- * and a secret of their own, so ask the user before you join, and keep a storage for each secret.
- * `readInvite` needs neither precaution.
+ * and a secret of their own, so ask the user before you join, and use a separate storage for each
+ * secret, so that such a link cannot open the data of your cluster. `readInvite` needs neither
+ * precaution.
  *
  * @throws `ERR_INVITE` if the link is cut short or damaged
  * @example console.log(readNamedInvite(location.hash)?.join)
@@ -24,6 +25,8 @@ export function readNamedInvite(link: string | URL): NamedInvite | undefined {
   const fragment = fragmentOf(link)
   const fields = fieldsOf(fragment, ['cluster', 'secret'])
   if (!fields.has('cluster') && !fields.has('join')) return undefined
+  // The second try is for a link with a hash router's route before its fields, such as
+  // `#/list?cluster=…`, where the route hides the first field.
   const cluster =
     fields.get('cluster') ?? fieldsOf(apartFromRoute(fragment), ['cluster']).get('cluster') ?? ''
   const secret = fields.get('secret') ?? ''

@@ -4,8 +4,8 @@
  */
 
 /**
- * The items of a generator. The signal that `generate` gets aborts with `signal`, and when the
- * reader returns. The generator must then stop waiting.
+ * Iterates over the items of a generator. `generate` gets a signal `ended`, which aborts when
+ * `signal` does, or when the reader leaves its loop. The generator must then stop waiting.
  */
 export function abortable<Item>(
   signal: AbortSignal | undefined,
@@ -27,7 +27,10 @@ export function abortable<Item>(
   }
 }
 
-/** Converts the items of an async iterable. */
+/**
+ * Converts the items of an async iterable. This is no generator, so that `return` reaches `source`
+ * at once, even while a `next` is waiting.
+ */
 export function mapped<From, To>(
   source: AsyncIterable<From>,
   convert: (from: From) => To

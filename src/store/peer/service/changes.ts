@@ -27,6 +27,7 @@ export function listChanges(
   { list, cursor }: CheckedChanges,
   signal: AbortSignal | undefined
 ): AsyncIterable<ListChanges> {
+  // A cursor that cannot be decoded counts as none, so the feed begins by sending the whole list.
   const bytes =
     cursor?.startsWith(cursorMark) === true
       ? fromBase64Url(cursor.slice(cursorMark.length))
@@ -46,7 +47,11 @@ export function listChanges(
 
 function entryOf(run: Run, { key, record }: FeedItem): RangeEntry {
   const item = partsOf(key)?.[1] ?? key
+  // Expired values are shown as deleted. The servers' time decides that, so `clockLeadMs`, by which
+  // this peer's clock is ahead of theirs, is subtracted.
   const shown = withoutOverdue(record, run.clock.wallMs() - run.protocol.clockLeadMs)
+  // Small values are decoded to text at once. `withLargeTexts` decodes a large one at its first
+  // use.
   const result = withSmallTexts(run, key, { record: shown, from: 'owners' })
   const { values, texts, siblings } = result
   return withLargeTexts({

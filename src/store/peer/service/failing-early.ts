@@ -10,8 +10,9 @@ import { keyBytes, partBytes } from '../../support/key-input.ts'
 import type { EngineLink } from './engine-link.ts'
 
 /**
- * Runs `prepare`, which checks a write of `key` or makes its value. The key may be the very input
- * that is bad.
+ * Runs `prepare`, which checks a write of `key` or makes its value. If it throws a `StoreError`,
+ * the running peer is told, and the error is thrown on. `key` is still unchecked, and may itself be
+ * what `prepare` rejects.
  */
 export function preparing<Value>(
   engineLink: EngineLink,

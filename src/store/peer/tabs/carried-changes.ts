@@ -20,9 +20,10 @@ export function carriedChanges(
   return pulled<ListChanges>(signal, async (push, over) => {
     // `calls.run` sends this same object to each new leader, and `next` keeps its cursor current.
     const rest = { ...asked }
-    // `push` holds only one page, and would overwrite a page that the reader has not taken yet. One
-    // leader waits for the reader before it sends more, but a new leader does not know that a page
-    // is waiting. So each page is pushed only after the one before it was consumed.
+    // `push` holds only one page, and would overwrite a page that the reader has not taken yet. A
+    // leader sends its next page only once the reader wants it. But after a change of the leader,
+    // the new one does not know that the old one's last page is still waiting. So each page is
+    // pushed only after the one before it was consumed.
     let consumed = Promise.resolve()
     const next = (page: ListChanges): Promise<void> => {
       rest.cursor = page.cursor
@@ -30,6 +31,8 @@ export function carriedChanges(
       return consumed
     }
     try {
+      // `attempt` gives each leader the callback for its pages. `over` aborts when the reader
+      // leaves its loop, or when `signal` aborts.
       await calls.run('changes', [rest], { signal: over, attempt: () => next })
     } catch (error) {
       // A feed ends when its peer stops.

@@ -1,7 +1,7 @@
 /**
- * Makes up the *startup cache* for a page's first visit. That cache is the peer's last state, from
- * which a page answers until its peer runs (`last-run.ts`). A first visit has no database to read
- * it from, so this one describes a peer that knows only itself.
+ * The *startup cache* is the peer's last state, from which a page answers until its peer runs
+ * (`last-run.ts`). A first visit has no database to read it from. So this file makes up a startup
+ * cache, which describes a peer that knows only itself.
  */
 import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
 import type { PeerStatus } from '../../api/status.ts'
@@ -18,8 +18,11 @@ export function firstRun(
   const { cluster, partitions, replicas, weight, durable, zone, tombstoneGraceMs } = options
   const self = { peerId, weight, durable, zone }
   return {
-    // The seal authenticates the contexts of the rows that this visit shows.
+    // The *seal* is the key of the MAC that authenticates the contexts which this visit gives to
+    // the app with its rows.
     seal: firstVisitSeal(options),
+    // These grants say which keys the page may show until its peer runs. The empty prefix means
+    // all.
     grants: [{ prefix: new Uint8Array(0), read: true, write: false }],
     tombstoneGraceMs,
     stateCopy: {

@@ -1,9 +1,12 @@
 /**
- * Encodes the rows of the offline cache, and tells span marks from copies. A *copy* is the last
- * known record of a key. A *span mark* says that an interval of a list is cached without a gap. A
- * *cursor* is a position in a list's change feed. `cache-rows.ts` decodes the rows. The decoder is
- * a file of its own, because a page reads the cache before its engine has loaded, and does not need
- * the encoder then.
+ * Encodes the rows of the offline cache, and makes their keys. The cache has three kinds of rows:
+ * - A *copy* is the last known record of a key.
+ * - A *span mark* says that an interval of a list is cached without a gap. It is stored like a copy
+ *   with an empty record, under a reserved key by which `markedList` recognises it.
+ * - A *cursor* is a position in a list's change feed.
+ *
+ * `cache-rows.ts` decodes the rows. The decoder is a file of its own, because a page reads the
+ * cache before its engine has loaded, and does not need the encoder then.
  */
 import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -15,7 +18,10 @@ import { borrowWriter, finishBorrowed } from '../../../dynamo/core/bytes/scratch
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { SPAN_MARKS, SPAN_MARKS_NAME, spanMarksOf } from './cache-rows.ts'
 
-/** `undefined` if the record exceeds the storage limits. */
+/**
+ * Encodes a copy. `usedMs` is the wall time of its last use, which orders the copies for eviction.
+ * Returns `undefined` if the record exceeds the storage limits.
+ */
 export function encodeCached(usedMs: number, record: WholeRecord): Uint8Array | undefined {
   const out = borrowWriter()
   try {
@@ -28,9 +34,7 @@ export function encodeCached(usedMs: number, record: WholeRecord): Uint8Array | 
   }
 }
 
-/**
- * The key of a span mark: an empty copy which records that no item between these bounds is missing.
- */
+/** The key of the span mark which says that no item between these bounds is missing. */
 export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
   return itemKey(
     spanMarksOf(list),
@@ -42,9 +46,10 @@ export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
  * Returns the key of a special span mark, with an empty span, that must be stored beside a list's
  * cursor. A cursor without this mark is ignored.
  *
- * That protects a cache which release 0.1.0 has opened in between. That release knows span marks
- * but no cursors. When it evicts an item, it deletes all marks of the list, including this one, and
- * leaves the cursor. A feed that resumed from that cursor would never send the evicted item again.
+ * That matters if release 0.1.0 opens the cache after this release has stored a cursor. Release
+ * 0.1.0 knows span marks but no cursors. When it evicts an item, it deletes all marks of the list,
+ * including this one, and leaves the cursor. A feed that resumed from that cursor would never send
+ * the evicted item again.
  */
 export function cursorMarkKey(list: Uint8Array): Uint8Array {
   return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })

@@ -1,6 +1,6 @@
 /**
  * Tells the offline cache (`cached-copies.ts`) which key intervals (*spans*) of a list it has
- * without a gap after a range read. `local-view.ts` owns this class.
+ * without a gap after a range read. `local-view.ts` calls it for each page that it reads.
  *
  * Say that Ada's app reads a long list with `entries()`, which fetches the keys from a to f, then
  * from f to p, and then the rest. Afterwards the whole list must count as complete on her device,
@@ -14,7 +14,7 @@ import type { CheckedRange } from '../../engine/input/options.ts'
 import type { CachedCopies } from './cached-copies.ts'
 import { pageSpan, spanOf, type Span } from './spans.ts'
 
-/** How soon after a page the next one must be asked for. */
+/** How soon after a page the next one must be asked for, to count as a part of the same read. */
 const nextPageWithinMs = 2000
 /** How many unfinished reads are remembered at a time. */
 const readsMax = 256
@@ -47,6 +47,7 @@ export class ReadPages {
    */
   begin(range: CheckedRange): (next: Uint8Array | undefined) => void {
     const { list, reverse } = range
+    // Makes the key in `#reads` for a page that begins at the item key `name`.
     const cursorOf = (name: string): string => `${reverse ? '<' : '>'}${name}`
     const wanted = spanOf(range)
     const known = this.#reads.take(cursorOf(reverse ? wanted.before : wanted.from))

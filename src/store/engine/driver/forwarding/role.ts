@@ -23,13 +23,16 @@ import { writeEnvelope, type Envelope } from '../../../../dynamo/protocol/wire/e
 import type { JoiningNetwork } from '../../runtime/platform.ts'
 
 export interface PeerHandlers extends NetworkHandlers {
-  /** Like `admit`, for a hello that a gateway has forwarded. */
+  /** Like `admit`, for a *hello* (a peer's first message) that a gateway has forwarded. */
   admitForwarded(peer: PeerId, hello: Uint8Array): Admission
   /** Returns this peer's own hello, which answers the forwarded hello of `client`. */
   helloForwarded(client: PeerId): Uint8Array
   /** Reports a sign of life from this member, for traffic that never reaches the protocol. */
   heard(peer: PeerId): void
-  /** Runs a step of the protocol, after which other peers may count as reachable. */
+  /**
+   * Runs `step` as a step of the protocol. Forwarding changes the protocol's state only inside such
+   * a step, as when it reports a missed reply, or the gateways that are reachable.
+   */
   step(step: () => void): void
 }
 
@@ -44,7 +47,10 @@ export interface ForwardingDependencies {
   readonly random: Random
 }
 
-/** What a client or a member does differently from the real network. */
+/**
+ * The calls and events of the network that a role handles itself, so that they also work for peers
+ * without a direct connection.
+ */
 export interface ForwardingRole {
   readonly handlers: Pick<
     NetworkHandlers,
@@ -56,8 +62,9 @@ export interface ForwardingRole {
   want?(peers: readonly WantedPeer[]): void
   reachabilityChanged?(peer: PeerId, isReachable: boolean): void
   /**
-   * A client dials only a few servers at a time. For a server that it has not dialled, this returns
-   * the one whose dial error is reported instead.
+   * Helps to report why the server `target` is unreachable. A client dials only a few servers at a
+   * time, so `target` may have no dial error of its own. This then returns the server that was
+   * dialled last, whose error is reported instead.
    */
   standIn?(target: string): string
   stop?(): void
