@@ -64,8 +64,8 @@ export function nextSegmentNumber(names: readonly string[]): number {
 }
 
 /**
- * Returns the name of the newest segment, or `''` for an empty listing. That segment signs the names
- * of all others, so two listings with the same head are equal.
+ * Returns the name of the newest segment, or `''` for an empty listing. Its signed header has the
+ * digest of all names before it, so two listings with the same head are equal.
  */
 export function headOf(names: readonly string[]): string {
   return names.at(-1) ?? ''

@@ -5,8 +5,8 @@
  * Ed25519 signature by that key.
  *
  * The same key signs the mailbox's *segments*, which are its batches of edits. For a segment it
- * signs exactly 32 bytes, and the text here is always longer, so neither signature can pass for the
- * other.
+ * signs exactly 32 bytes, whereas for a request it signs `signedText`, which is always longer, so
+ * neither signature can pass for the other.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { concatBytes, fromHex, toHex } from '../dynamo/core/bytes/bytes.ts'
@@ -54,5 +54,6 @@ export function verifyRequest(
   const payload = body.subarray(0, -signatureBytes)
   const text = signedText(scope, hash(payload))
   const signature = body.subarray(-signatureBytes)
+  // `zip215: false` selects the strict rules of RFC 8032, which refuse non-canonical encodings.
   return ed25519.verify(signature, text, publicKey, { zip215: false }) ? payload : undefined
 }

@@ -1,7 +1,7 @@
 /**
- * The lock by which `indexeddb-storage.ts` lets only one storage at a time open a database, among
- * all tabs of an origin. It uses the Web Locks API, so the browser releases the lock when a tab is
- * closed, is reloaded or crashes.
+ * The lock by which `indexeddb-storage.ts` makes sure that only one peer at a time has a database
+ * open, among all tabs of an origin. It uses the Web Locks API, so the browser releases the lock
+ * when a tab is closed, is reloaded or crashes.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { lockedError } from '../rows/lifecycle.ts'
@@ -29,9 +29,11 @@ export async function holdWebLock(
     }
     const options: LockOptions =
       waitMs > 0 ? { signal: AbortSignal.timeout(waitMs) } : { ifAvailable: true }
-    // Once the lock is granted, the request rejects only if somebody steals the lock. `refuse` has
-    // no effect by then. The data is safe all the same: a new opener raises the database's epoch, a
-    // fencing token that makes the old opener's commits fail (`indexeddb-database.ts`).
+    // The request rejects if the wait times out. It also rejects if somebody steals the lock later,
+    // but `refuse` does nothing then, because the promise has resolved.
+    //
+    // A stolen lock does not endanger the data. Whoever opens the database raises its epoch, which
+    // is a fencing token, so the commits of the earlier holder fail (`indexeddb-database.ts`).
     locks.request(name, options, hold).catch(refuse)
   })
 }

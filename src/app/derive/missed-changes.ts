@@ -7,8 +7,8 @@
  * later, so she would wait long to see it in the view.
  *
  * So a quick pass, which decodes no values, finds such entries by their write timestamps, and
- * *reconciles* them: it computes their rows afresh. A wrong clock only changes the order of the
- * work, because the rebuild checks every entry anyway.
+ * *reconciles* them: it computes afresh what each of them contributes to the view. A wrong clock
+ * only changes the order of the work, because the rebuild checks every entry anyway.
  */
 import { forEachConcurrently } from '../../store/support/semaphore.ts'
 import type { Source } from './followed-lists.ts'
@@ -18,8 +18,8 @@ import type { Dependencies, Reconciler } from './reconciler.ts'
 const changesAtOnce = 16
 
 /**
- * Reconciles the entries of `source` that were written at `sinceMs` or later. It stops early if the
- * full scan of that list has ended.
+ * Reconciles the entries of `source` that were written at `sinceMs` or later. If the full scan of
+ * that list ends meanwhile, it has covered those entries, and this pass stops.
  */
 export async function reconcileMissed(
   { lifetime, reads, lists }: Dependencies,

@@ -35,7 +35,8 @@ export async function eraseAddresses(
   path: EntryPath
 ): Promise<void> {
   const addresses = await addressesNear(namesUnder, peer, path[0])
-  // The loop also visits the names that it adds.
+  // This follows the addresses backwards from `path`. Iterating a `Set` also visits the names that
+  // are added meanwhile, so the outer loop reaches the start of each chain of moves.
   const erased = new Set([nameOf(path)])
   for (const place of erased)
     for (const { name, next } of addresses) if (next.includes(place)) erased.add(name)
@@ -43,7 +44,10 @@ export async function eraseAddresses(
     if (erased.has(name)) await peer.delete(key, context, majorityOf(peer).write)
 }
 
-/** The addresses in the collection of `list` and under its first scope, which is the team or user. */
+/**
+ * Reads the addresses in the collection of `list` that belong to the same team or user. That owner
+ * is the list's first scope: for `jobs:firm:done`, the lists under `jobs:firm` are searched.
+ */
 async function addressesNear(
   namesUnder: NamesUnder,
   peer: Peer,

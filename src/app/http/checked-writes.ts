@@ -1,7 +1,8 @@
 /**
  * Validates writes that arrive over HTTP against the app's model. The handler writes through its
  * own trusted peer, whose writes no server validates. So it calls that peer's validator itself,
- * with the permissions (*grants*) of the login, and a model holds over HTTP as it does for a page.
+ * with the permissions (*grants*) of the login. The model's rules thus apply to a write over HTTP
+ * as they do to a page's write.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hasLabels } from '../../dynamo/core/members/grants.ts'
@@ -9,7 +10,11 @@ import type { EntryWrite } from '../../store/api/collections.ts'
 import { validatorOf } from '../runtime/write-check.ts'
 import type { Call } from './call.ts'
 
-/** Throws `ERR_REJECTED` or `ERR_DEFERRED`. Without `siblings`, the write replaces what was read. */
+/**
+ * Checks one write, and throws `ERR_REJECTED` or `ERR_DEFERRED` unless the validator accepts it.
+ * `siblings` are the values that the write replaces. By default, they are those that `checkOf` has
+ * read.
+ */
 export type Check = (write: Partial<EntryWrite>) => void
 
 /**
@@ -19,8 +24,9 @@ export type Check = (write: Partial<EntryWrite>) => void
 export async function checkOf(call: Call, key: Uint8Array): Promise<Check | undefined> {
   const { peer, login, target } = call
   const validator = validatorOf(peer)
-  // The grants that come from a model have *labels*, with the user's name and roles. If the login
-  // has such grants and this peer has no validator, the write cannot be checked, and must not pass.
+  // A peer without a validator may belong to an app without a model, or it may lack the model that
+  // the app has. The login tells which: grants that come from a model have *labels*, with the
+  // user's name and roles. A write under such grants must not pass unchecked.
   if (validator === undefined && !hasLabels(login.grants)) return undefined
   if (validator === undefined)
     throw new StoreError(

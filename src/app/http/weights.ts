@@ -5,7 +5,7 @@
  *
  * The length alone would be a poor estimate. A megabyte of one JSON string takes about a megabyte,
  * but a megabyte of `[[],[],[]]` becomes hundreds of thousands of arrays. A unit of weight stands
- * for up to 50 bytes or so.
+ * for up to 50 bytes or so of the heap.
  */
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { HttpError } from './failures.ts'
@@ -27,8 +27,9 @@ const EIGHTHS = Uint8Array.from({ length: 256 }, (_, byte) =>
 )
 
 export function weightOf(bytes: Uint8Array): number {
-  // No JSON begins with a byte below the tab (9). An encrypted value does. It may hold the heaviest
-  // JSON, so it weighs half a unit for each byte.
+  // No JSON begins with a byte below the tab (9). An encrypted value does. Its brackets and commas
+  // cannot be counted, so it is taken for the worst case, such as `[[],[],[]]`, and weighs half a
+  // unit for each byte.
   if ((bytes[0] ?? 0) < 9) return bytes.length >> 1
   let eighths = 0
   for (let index = 0; index < bytes.length; index++)

@@ -58,6 +58,8 @@ export function captureForBackEnds(
   model: CheckedModel,
   counts: Counts | undefined
 ): void {
+  // The hooked collections are `undefined` until the published names have been read. Meanwhile the
+  // server queues events for all collections, since any of them may have a hook.
   const capture = new ChangeCapture(peer, model, undefined, counts)
   captureWrites(peer, capture)
   hookedOf(peer)

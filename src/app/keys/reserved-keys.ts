@@ -1,7 +1,8 @@
 /**
  * The keys and lists that the app framework keeps for itself. Each name begins with `@`, so that no
  * grant for an app's own data covers it by accident. The names are stored, so they cannot change.
- * The store has two more: see `store/support/restore-mark.ts`.
+ * The store reserves two more keys, which record its last restore: see
+ * `store/support/restore-mark.ts`.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
@@ -12,7 +13,10 @@ import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
  * `@derived.1.`, is the version of the format that is stored there.
  */
 export const reservedKeys = {
-  /** Inboxes, decisions, steps and answers (`action-keys.ts`). */
+  /**
+   * All that is stored of actions: the inboxes of devices, and the decisions, steps and answers of
+   * back ends (`action-keys.ts`).
+   */
   actions: '@actions',
   /**
    * Users and logins. This name is defined in `dynamo/core`, because the check of grants must know
@@ -31,7 +35,10 @@ export const reservedKeys = {
   hookedCollections: '@jobs-hooked.1',
   /** The fields of the app's present and earlier models (`app/validation/earlier-fields.ts`). */
   modelFields: '@model-fields.1',
-  /** What only back ends read of teams, such as the team states. */
+  /**
+   * What only back ends read of teams, such as each team's *state*, the one value that has all of
+   * its members.
+   */
   teamState: '@teams:',
   /** For each team, its members as pages see them. */
   membersOfTeam: '@team',
@@ -46,7 +53,10 @@ export const reservedKeys = {
   quotaLedger: '@teams-space',
   /** A key for each erased user. */
   erasedUsers: '@users:erased:',
-  /** An operator's orders about users, and the back ends' answers. */
+  /**
+   * The queue of requests to erase a user (*orders*), and below it the back ends' results
+   * (`app/members/erasure-orders.ts`).
+   */
   userOrders: '@users-orders',
   userAnswers: '@users-answers'
 } as const

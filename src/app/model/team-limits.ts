@@ -3,7 +3,10 @@ const dayMs = 86_400_000
 
 export const teamLimits = {
   members: 2000,
-  /** A team's state is one value, so very long names of users leave space for fewer members. */
+  /**
+   * The size of a team's members as JSON. They are all stored in one value, so a team whose users
+   * have very long names reaches this limit before it reaches `members`.
+   */
   membersBytes: 768 * 1024,
   invitations: 100,
   /**
@@ -24,8 +27,9 @@ export const teamLimits = {
   invitationMsDefault: 7 * dayMs,
   invitationMsMax: 366 * dayMs,
   /**
-   * How long a past member's tombstone stays in the team's list of members, so that the late write
-   * of a stalled back end cannot bring her back.
+   * How long the team's list of members keeps a versioned tombstone of a past member. Say that a
+   * back end stalls while it adds Ben, and another one removes him meanwhile. The late write then
+   * finds the tombstone's higher version, and does not bring Ben back.
    */
   pastMemberMs: 30 * dayMs
 } as const

@@ -22,7 +22,8 @@ export function checkWrites(peer: Peer, validator: Validator | undefined): void 
 }
 
 /**
- * From now on, the peer stores the change events of `capture` with each write that it coordinates.
+ * From now on, the peer adds the rows that `capture` makes to the commit of each write that it
+ * coordinates.
  */
 export function captureWrites(peer: Peer, capture: WriteCapture | undefined): void {
   requireEngine(peer)
@@ -51,8 +52,8 @@ export function validatorOf(
   | undefined {
   const { validator } = hooksOf(peer)
   if (validator === undefined) return undefined
-  // The write is not made yet, and a validator wants records. So these siblings get placeholder
-  // dots.
+  // A validator takes the key's record before and after the write, and each sibling of a record has
+  // a dot. The write is not made yet, so those records are built here, with placeholder dots.
   const siblingOf = (info: Partial<SiblingInfo>, counter: number): Sibling<Uint8Array> => ({
     dot: { actor: unknownDot.actor, counter },
     request: (info.requestId ?? '') as RequestId,
@@ -67,6 +68,8 @@ export function validatorOf(
     const before = { ...emptyRecord, siblings: siblings.map(siblingOf) }
     const after = { ...emptyRecord, siblings: [written] }
     const client = peer.peerId as PeerId
+    // The age is 0 because the caller is still waiting. `mayLag: false` makes a refusal final:
+    // nobody will read more replicas and call the validator again.
     return validator({ key, client, grants, before, after, written, ageMs: 0, mayLag: false })
   }
 }

@@ -1,6 +1,6 @@
 /**
- * `dynamesh simulate`: whole clusters under virtual time, with faults decided by a seed and
- * everything checked.
+ * `dynamesh simulate`: runs whole clusters under virtual time. A seed decides which faults happen,
+ * and each run checks the store's guarantees, such as that no acknowledged write is lost.
  */
 import process from 'node:process'
 import { faultKinds, placementKinds } from '../../simulation/faults/fault-kinds.ts'

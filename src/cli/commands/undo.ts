@@ -125,8 +125,9 @@ export const undoCommand: Command = {
       const formats = new KeyFormats(model, clusterNames)
       const planning = { ...target, access, options, terminal, formats, saved, files, erased }
       await undo(invocation, { ...planning, onlyDeleted: invocation.switch('only-deleted') })
-      // `coming` has the files that the undo brings back. This process has written them itself, so
-      // the running server is asked to look for them and back them up.
+      // `coming` has the files that the undo brings back. This process has written them itself, not
+      // through the running server. `runningBackup` makes that server upload what its backup lacks,
+      // so it is called again to get these files backed up.
       if (files.coming.size > 0) await runningBackup(invocation, terminal)
     })
     return exitCode.ok
@@ -142,6 +143,8 @@ async function undo(invocation: Invocation, planning: Planning): Promise<void> {
   const hasWork = !isDry && (plan.changes.length + files.coming.size > 0 || plan.team !== undefined)
   if (!isJson) await terminal.print(planText(plan, planning, isDry))
   if (hasWork) {
+    // With --json the plan has not been printed, but a user who is asked must see it. The last
+    // argument of `planText` says whether to list all changes, or only the first of each kind.
     if (isJson && terminal.stdinIsTerminal && !invocation.switch('yes'))
       terminal.note(planText(plan, planning, false))
     await confirm(invocation, terminal, 'Make these changes?')
@@ -187,6 +190,8 @@ function targetOf(invocation: Invocation, selection: Selection | undefined): Tar
     text: selection.text,
     hasKey: other =>
       isSelected(selection, other) && isWithin(partsOf(documentOf(other) ?? other)?.[1]),
+    // A document's log does not count as a selected list, because `hasKey` selects its items by
+    // their document.
     hasList: list => documentOf(someKeyOf(list)) === undefined && selection.has(list)
   }
 }

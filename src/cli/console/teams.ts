@@ -1,8 +1,9 @@
 /**
- * The routes for an app's teams and their members in the *console*, the web page of
- * `dynamesh browse`. They read the same lists as the app's pages (`app/members/stored.ts`). Each
- * team has a list with an item for each member, and an item `aboutId` with the team's name. Each
- * user has a list of her teams. The value of such an item is called a *row* here.
+ * The routes for an app's teams and their members in the *console*, the web page of `dynamesh
+ * browse`. They read the same lists as the app's pages (`app/members/stored.ts`). Each team has a
+ * list with an item for each member, and one more item, whose id is the constant `aboutId`, with
+ * the team's name. Each user has a list of her teams. The value of such an item is called a *row*
+ * here.
  */
 import { isTeamId, userGroup } from '../../app/model/ids.ts'
 import {
@@ -58,7 +59,10 @@ export async function membersOf(
     .sort((a, b) => a.user.localeCompare(b.user))
 }
 
-/** `name` may be any text that an operator has typed. */
+/**
+ * Returns the teams of the user `name`. An operator has typed that name, so it may be empty or too
+ * long for a user. There are no teams then.
+ */
 export async function teamsOfUser(
   store: Store,
   name: string,

@@ -51,9 +51,10 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
   const [, lengthDigits] = found
   if (lengthDigits === undefined) return path
   const length = Number(lengthDigits)
-  // The number must point at a slash, as `logOf` makes it. A client can choose a list's name, and
-  // grants may depend on how an entry's id ends. Without this check, `notes:x~ben:@yjs.5` would
-  // pass for the log of an entry whose id ends in `~ben`.
+  // The number must point at a slash, as `logOf` makes it. A client can choose any name for a list,
+  // and a grant may let Ben write only the entries whose ids end in `~ben`. Without this check, the
+  // list `notes:x~ben:@yjs.5` would pass for the log of his entry `['notes', 'x~ben']`, although
+  // that entry's log is `notes/x~ben:@yjs.5`.
   const isAtSlash = path[length] === SLASH && String(length) === lengthDigits
   return isAtSlash ? itemKey(path.subarray(0, length), path.subarray(length + 1)) : undefined
 }

@@ -1,8 +1,9 @@
 /**
- * Seeded pseudo-randomness in integers only, so that every engine draws the same numbers (sfc32).
+ * Seeded pseudo-randomness in integers only, so that every JavaScript engine draws the same numbers
+ * (sfc32).
  *
- * Not for secrets. Split one generator per subsystem with {@link Prng.fork}: then a further draw in
- * one does not shift another.
+ * Not for secrets. Give each subsystem a generator of its own, with {@link Prng.fork}. If one
+ * subsystem then draws an additional number, the numbers of the others stay the same.
  */
 
 /** A source of reproducible numbers. */

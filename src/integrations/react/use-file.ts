@@ -13,9 +13,9 @@ export interface ShownFile extends FileView {
 }
 
 /**
- * A URL for a file. It is released when the component unmounts or shows another file. Its `state`
- * is `'loading'`, `'ready'`, `'not uploaded yet'`, `'waiting for the network'`, `'deleted'` or
- * `'failed'`.
+ * Returns a URL for a file. The URL is released when the component unmounts or shows another file.
+ * The result's `state` is `'loading'`, `'ready'`, `'not uploaded yet'`, `'waiting for the
+ * network'`, `'deleted'` or `'failed'`.
  *
  * @example const { url, state } = useFile(files, photo)
  */
@@ -39,14 +39,16 @@ export function useFile(
       setLast(undefined)
     }
   }, [files, name])
-  // The render that brings another file must not show the former one.
+  // When `file` changes, the component renders before the effect has run, so `last` still has the
+  // former file. That one must not be shown.
   return last !== undefined && last.files === files && last.name === name
     ? last.shown
     : { state: 'loading' }
 }
 
 /**
- * The unsent files of this device, with their progress and their refusals.
+ * The unsent files of this device, each with its progress and, if its upload was refused, the
+ * reason.
  *
  * @example const isSending = useUploads(files).unsent.length > 0
  */

@@ -61,6 +61,7 @@ function usePagePeer(
     readonly peer?: Peer
     readonly error?: Error
   }>()
+  // Only a change of the cluster or the storage makes the component take another peer.
   useEffect(() => {
     if (options === undefined) return undefined
     let isMounted = true
@@ -72,7 +73,7 @@ function usePagePeer(
     return () => {
       isMounted = false
       shared.release(component)
-      // The peer may have stopped by the time that this component needs it again.
+      // The component forgets the peer, which may have stopped by the time that it is needed again.
       setStarted(undefined)
     }
   }, [name])

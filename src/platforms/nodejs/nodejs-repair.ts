@@ -8,13 +8,18 @@ import { describeStorage } from '../../store/engine/disk/storage-state.ts'
 
 /** A prepared repair of a data folder, to apply or discard; see `repairFolder`. */
 export interface DataRepair {
+  /** What is wrong with the files, in plain words. */
   readonly problems: readonly string[]
   /** True when nothing is missing. */
   readonly isWhole: boolean
+  /** How many keys the repair has recovered. `hints` and `bytes` also count what is recovered. */
   readonly keys: number
   readonly hints: number
   readonly bytes: number
-  /** The storage's size before the damage, or `undefined` if the record of that size is lost. */
+  /**
+   * The storage's size before the damage, or `undefined` if the damage has destroyed that number
+   * too.
+   */
   readonly bytesBefore: number | undefined
   /** The peer that the folder belongs to, or `undefined` when its key pair is lost. */
   readonly peerId: string | undefined

@@ -30,6 +30,7 @@ export function platformWith(
       durable: true,
       relay: true,
       listen: ['/ip4/0.0.0.0/tcp/0', '/ip4/0.0.0.0/tcp/0/ws'],
+      // A cluster without a secret listens here instead, so that only this machine reaches it.
       listenLocally: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
       storageBytesMax: undefined,
       neighboursMax: neighboursMaxNodejs
@@ -53,6 +54,7 @@ export function platformWith(
     inspector: ringPeer => new Inspector(ringPeer),
     isLocal,
     checkAddress,
+    // A browser tells its peer when the page is about to close. This platform gives no such notice.
     onGoodbye: () => () => undefined
   }
 }

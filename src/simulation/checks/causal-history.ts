@@ -25,7 +25,10 @@ export interface TrueWrite {
   /** All writes that its client had seen, directly or through others. */
   readonly seen: ReadonlySet<RequestId>
   state: WriteState
-  /** Peers that acknowledged it to its client, and when the client was first told so. */
+  /**
+   * The peers that have acknowledged the write, each with the virtual time in milliseconds at which
+   * the client first heard of that peer's acknowledgement.
+   */
   acknowledgedBy: ReadonlyMap<PeerId, number>
 }
 
@@ -34,8 +37,8 @@ export class CausalHistory {
   readonly #byKey = new Map<string, TrueWrite[]>()
 
   /**
-   * Records that a client begins to write, having seen `seen` (transitively closed: see {@link
-   * pastOf}).
+   * Records that a client begins a write. `seen` must have the writes that the client has read, and
+   * all that their writers had seen. {@link pastOf} gives such a set.
    */
   begin(
     request: RequestId,

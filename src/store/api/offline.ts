@@ -3,14 +3,17 @@ import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Live } from '../support/live.ts'
 import type { KeyPart } from './keys.ts'
 
-/** A collection, one of its groups, or the name of a list. */
+/** A collection, one of its groups such as `items.in('groceries')`, or the name of a list. */
 export type ListInput = KeyPart | { readonly list: string }
 
 /** How far one offline list has got. */
 export interface OfflineList {
   /** Its name, as the `list` of a collection. It is `undefined` for a name that is no text. */
   readonly list: string | undefined
-  /** True when all of it is on this device's disk, as of one moment of contact. */
+  /**
+   * True when the whole list is on this device's disk, as it was at some moment when the device was
+   * online. Later changes may be missing: see `isCurrent`.
+   */
   readonly isReady: boolean
   /** True while the device hears of its changes, and has missed none. */
   readonly isCurrent: boolean
@@ -52,8 +55,9 @@ export interface OfflineCalls {
    * and after a reload. Resolves when the request is stored, and `offline()` tells when they are
    * here.
    *
-   * It takes a collection, one of its scopes, the name of a list, or an array of these. One tab
-   * holds each list in memory, and the list counts towards the device's limit of watches.
+   * It takes a collection, one of its groups, the name of a list, or an array of these. The tab
+   * that runs the peer holds each of these lists in memory, and each counts towards the device's
+   * limit of watches.
    *
    * @throws StoreError `ERR_OVERLOADED` for more than 1,024 lists in all; `ERR_QUOTA`, `ERR_IO`
    *

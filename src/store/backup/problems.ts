@@ -4,7 +4,11 @@ import type { Clock } from '../../dynamo/ports/clock.ts'
 import { reasonOf } from '../support/text.ts'
 import type { BackupStatus } from '../api/backup.ts'
 
-/** What each kind of problem means for the backup, the worst first. */
+/**
+ * What each kind of problem means for the backup, the worst first. `lease` says that this server
+ * has lost its right to write the backup, or its data folder. `segments` says that it cannot upload
+ * its latest changes.
+ */
 const meanings = {
   lease: 'The backup has ended',
   segments: 'The backup is behind, and the server goes on without it',
@@ -21,6 +25,7 @@ export type ProblemKind = keyof typeof meanings
 const repeatMs = 600_000
 
 export class Problems {
+  /** The number of all failed attempts, for the metrics. */
   failures = 0
   readonly #clock: Clock
   readonly #warn: (message: string) => void

@@ -2,14 +2,17 @@
  * A compact deduplication set inside a CRDT value, so that a retried edit counts once. For its
  * latest requests, the value records what each added to its counters (`attempts.ts`), so a merge
  * can subtract a request that ran twice. Of thousands of older requests it keeps only a
- * *fingerprint*, a short hash of the request's name. That is enough for a retry to see that it has
+ * *fingerprint*, a short hash of the request's id. That is enough for a retry to see that it has
  * nothing to do, but not to subtract a duplicate afterwards.
  *
- * Fingerprints are stored in *blocks*. A block takes the form of any value in the CRDT's tree, a
- * tuple of four fields: `[name, fromMs, untilMs, json]`. The name is a checksum of the block's
- * fingerprints, the times are those of its first and its last edit, and the JSON is one string of
- * all its fingerprints. Merging two values takes the union of their blocks. The next edit then
- * drops the duplicate fingerprints, and the oldest ones.
+ * Fingerprints are stored in *blocks* of up to 128. The CRDT is a tree whose nodes hold tuples of
+ * the type `Dotted`, and each block is stored as one such tuple, with its own meaning for the four
+ * fields: `[checksum, fromMs, untilMs, json]`. The checksum of the fingerprints identifies the
+ * block. The times are those of its first and its last edit. The JSON is one string, in which the
+ * fingerprints follow each other without a separator.
+ *
+ * Merging two values takes the union of their blocks. The next edit then drops the duplicate
+ * fingerprints, and the oldest ones.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -20,8 +23,9 @@ import { utf8 } from '../support/text.ts'
 import { byTime, childOf, FINGERPRINTS_NODE, JSON_TEXT, leafOf, withChildren } from './dot-store.ts'
 
 /**
- * Ten characters are 60 bits, and they may match at any place of a block. So a full set mistakes a
- * new request for an old one once in 28 trillion edits.
+ * Ten characters of base64 are 60 bits. A lookup is a substring search in each block, so it can
+ * also match by chance across two neighbouring fingerprints. Even so, a full set mistakes a new
+ * request for an old one only once in 28 trillion edits.
  */
 const fingerprintLength = 10
 const eachFingerprint = /.{10}/g
@@ -33,7 +37,7 @@ export function hasFingerprint(root: DotNode, request: string): boolean {
 }
 
 /**
- * Adds a fingerprint for each request in `timesMs`, which maps a request's name to the time of its
+ * Adds a fingerprint for each request in `timesMs`, which maps a request's id to the time of its
  * edit. Also drops duplicates, and the oldest blocks beyond the limit.
  */
 export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
@@ -67,7 +71,8 @@ function without(later: readonly Dotted[], block: Dotted): Dotted {
 }
 
 /**
- * Neighbours that fit into one block become one, the oldest first. So a full block stays as it is.
+ * Joins neighbouring blocks that fit into one. Blocks are filled from the oldest on, so new
+ * fingerprints go into the newest block, and a block that is full is not rewritten.
  */
 function joined(blocks: readonly Dotted[]): readonly Dotted[] {
   const all: Dotted[] = []
@@ -98,7 +103,8 @@ function isIn(blocks: readonly Dotted[], fingerprint: string): boolean {
 }
 
 /**
- * Hashes a request's name. Callers may number their ids, so a mere part of the name could collide.
+ * Hashes a request's id. Taking ten characters of the id itself would not do: callers may number
+ * their ids, and such ids have most of their characters in common.
  */
 function fingerprintOf(request: string): string {
   return toBase64Url(sha256(utf8(request))).slice(0, fingerprintLength)

@@ -2,10 +2,11 @@
  * Reports each write of this tab to a listener when its call ends, before the caller hears of it.
  * Indexes need that: Ada awaits a put and then searches, and must find her entry.
  *
- * The peer's events would not do. A client has no replica whose change would emit one. And if
- * another tab runs the peer, its event may arrive after the call's answer. So this file wraps
- * `engineLink.call`, through which every call goes to the peer's engine. The wrapping is done from
- * outside, so that a page without indexes does not load this code.
+ * The peer's change events cannot serve for this. They come from changes of its replica, and a
+ * client has no replica. And if another tab runs the peer, its event may arrive after the call's
+ * answer. So this file wraps `engineLink.call`, through which every call goes to the peer's engine.
+ * The engine link has no hook of its own for this, so that a page without indexes does not load
+ * this code.
  */
 import type { BatchKey } from '../sync/requests/batch.ts'
 import type { CallName } from './service/call-table.ts'

@@ -1,12 +1,12 @@
 /**
  * Tells whether an HTTP request comes from this machine, for a cluster without a secret. Such a
- * cluster admits anybody who reaches it, so its WebSocket port must refuse all others. The socket's
- * address cannot tell: a proxy connects from loopback too, and so does a browser that shows the
- * page of any site.
+ * cluster admits anybody who reaches it, so its WebSocket port must refuse each request that comes
+ * from elsewhere. The socket's address cannot tell: a proxy connects from loopback too, and so does
+ * a browser that shows the page of any site.
  *
- * A proxy that adds no header and sends a loopback host with a port looks exactly like a local
- * program, and so does anything that forwards plain TCP. Only a secret keeps out those who come
- * that way.
+ * A proxy that adds no header and sends a `Host` such as `localhost:8080` looks exactly like a
+ * local program, and so does anything that forwards plain TCP. Only a secret keeps out those who
+ * come that way.
  */
 import { proxyHeaderAmong } from '../../../dynamo/core/forwarded.ts'
 import { isLoopbackOrigin } from '../addresses.ts'

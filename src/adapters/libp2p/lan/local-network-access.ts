@@ -33,8 +33,8 @@ export async function diagnose(
   const name = error instanceof Error ? error.name : ''
   if (address.transport !== 'websocket' || address.relayed) return undefined
   const state = await permissionState(isLoopbackAddress(address) ? 'loopback' : 'local')
-  // A page cannot see where a name leads. A local DNS server may resolve the app's domain to a
-  // machine on the LAN.
+  // A page cannot see which IP address a host name resolves to. A local DNS server may resolve the
+  // app's domain to a machine on the LAN.
   if (!isPrivateAddress(address)) {
     if (state !== 'denied' || !address.text.startsWith('/dns')) return undefined
     const message = `It does not answer, and its name may lead to a local address. ${deniedText}`
@@ -42,8 +42,9 @@ export async function diagnose(
   }
   if (state === 'denied') return { reason: 'not-dialable', message: deniedText }
   if (!isMixedContent(address)) return undefined
-  // This is a plain WebSocket from an https page. A browser without the permission blocks it. With
-  // the permission granted, the failure has another cause. Otherwise the user has yet to decide.
+  // This is a plain WebSocket from an https page. A browser that knows no such permission blocks it
+  // as mixed content. If the user has granted the permission, the failure has another cause. The
+  // remaining state is `'prompt'`, in which the user has yet to decide.
   if (state === undefined || name === 'SecurityError') return notHttps
   if (state === 'granted') return undefined
   return {

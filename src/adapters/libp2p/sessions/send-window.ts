@@ -23,8 +23,9 @@ const queueMs = { grow: 100, stay: 250 } as const
 const rememberedMs = 10_000
 
 /**
- * The unit in which a lane with a paced window (`paced-window.ts`) sends. With its headers, it fits
- * into one packet of WebRTC.
+ * Streams that may run over a phone's slow link use a smaller window than this file's
+ * (`paced-window.ts`), and send in units of this size. With its headers, one unit fits into one
+ * packet of WebRTC.
  */
 export const packetBytes = 1024
 

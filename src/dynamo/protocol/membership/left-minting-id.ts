@@ -35,8 +35,9 @@ export function saveMintingId(
 
 /**
  * Chooses the minting id for a new run. `last` is the last member record that this peer has
- * published. Returns the id that is saved in `row`, if the run that published `last` has saved it
- * and began recently. Otherwise it returns the new id `fresh`.
+ * published. It tells which run was the latest. Only a clean stop writes `row`, so if `row` names
+ * that same run, the latest run has stopped cleanly. If that run also began recently, its saved id
+ * is returned. Otherwise the result is the new id `fresh`.
  */
 export function mintingIdOf(
   row: Uint8Array | undefined,

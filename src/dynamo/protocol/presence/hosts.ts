@@ -39,7 +39,8 @@ export class Hosts {
       peers
         .filter(peer => routing.isDurable(peer) === isDurable && routing.isReachable(peer))
         .slice(0, candidatesMax)
-    // The whole list is long, and the owners are nearly always enough.
+    // The preference list has all members, but the durable owners at its start are nearly always
+    // enough. The second argument of `first` selects the durable peers, or the others.
     const owners = first(routing.ring().owners(this.#partition), true)
     if (owners.length === candidatesMax) return owners
     const all = routing.ring().preferenceList(this.#partition)

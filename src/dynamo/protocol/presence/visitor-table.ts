@@ -3,9 +3,9 @@
  * is merged from several *sources*, each of which is the list as one host reports it. They may
  * disagree, as the old and the new host do during a failover.
  *
- * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A
- * visitor that has left stays for a while as a tombstone, and so outranks the older entries that
- * other sources still have.
+ * Each visitor numbers its own changes, so the entry with the highest version is the latest,
+ * whichever source has it. A visitor that has left stays for a while as a tombstone, and so
+ * outranks the older entries that other sources still have.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Io } from '../machine/io.ts'
@@ -19,10 +19,14 @@ import type { Stay } from '../wire/messages.ts'
  */
 export const presenceMs = { lease: 7000, renewal: 2500, fading: 5000 } as const
 
+/**
+ * One visitor, as one source reports it. `Stay` has the visitor's id, the version, and its name and
+ * state. An entry without a name is a tombstone, or a hidden visitor.
+ */
 export interface Entry extends Stay {
   /** The peer through which the visitor is connected to its host. */
   readonly peer: PeerId
-  /** True if the host has it from another host. */
+  /** True if the reporting host has learnt of the visitor from another host, and not directly. */
   readonly isRelayed: boolean
 }
 

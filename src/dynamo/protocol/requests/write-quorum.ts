@@ -32,10 +32,14 @@ export function hasWriteQuorum(tally: QuorumTally, quorum: WriteQuorum): boolean
 }
 
 /**
- * Returns true if W of the acknowledgements count in one ring. A fallback counts in both rings,
- * because its hint takes the write to an owner. A peer that was an owner when the put began, but is
- * in neither ring any more, has stored no hint, and counts in neither. A sloppy put prefers
- * availability: it does without the quorum of a ring in which no further owner can reply.
+ * Returns true if the write has its quorum in the ring in which `owners` own the key.
+ *
+ * The acknowledgements of those owners count. So does that of a fallback, because its hint takes
+ * the write to an owner. Any other peer that has owned the key since the put began does not count:
+ * it has stored the write as an owner, and so without a hint.
+ *
+ * A sloppy put prefers availability. Once no further owner of this ring can reply, the put does
+ * without this ring's quorum.
  */
 function hasQuorumAmong(
   owners: readonly PeerId[],

@@ -15,7 +15,10 @@ import type { GroupList } from './group-list.ts'
 import type { GroupRecord, GroupRecords } from './group-records.ts'
 import type { FilesOfEdits, PeopleHooks } from './people-hooks.ts'
 
-/** The private side of the value that an app passes as `files`, `notifications` or `history`. */
+/**
+ * The value that an app passes as `files`, `notifications` or `history`, with the members that its
+ * public type hides. `attach` returns the feature's hooks, and the calls that the app gets.
+ */
 export interface AttachableFeature<Calls> {
   readonly feature: string
   attach(dependencies: FeatureDependencies): FeatureHooks & { readonly calls: Calls }
@@ -25,6 +28,11 @@ export interface FeatureDependencies {
   readonly options: GroupsOptions
   readonly records: GroupRecords
   readonly list: GroupList
+  /**
+   * It is `undefined` in an app without the option `people`, which adds persons and roles. `host`
+   * reaches the stored data of that option. `missingWithout` tells what a group's members still
+   * need a given relay for.
+   */
   readonly people: Pick<PeopleHooks, 'host' | 'missingWithout'> | undefined
   /** Returns the invite with the relays that this app uses. */
   readonly inviteOf: (invite: Invite) => Invite
@@ -32,8 +40,8 @@ export interface FeatureDependencies {
 
 export interface FeatureHooks {
   /**
-   * Only `files` has this. A removed person can hand her unsent edits to an owner. Through this
-   * hook, the option `people` includes the photos of those edits.
+   * Only `files` has this. A removed person can hand her unsent edits to an owner. The option
+   * `people`, which exports those edits, gets their photos through this hook.
    */
   readonly ofEdits?: FilesOfEdits
   /**
@@ -42,8 +50,9 @@ export interface FeatureHooks {
    */
   merge?(record: GroupRecord, old: Invite): Promise<void>
   /**
-   * Returns the record with what the feature must remember of the links that the group has left. It
-   * returns the same record if there is nothing new.
+   * Lets the feature note in the record that the group has moved to a new link. `files` notes the
+   * earlier links, because it must take over the files that were stored under them. The hook
+   * returns the updated record, or the same object if there is nothing new.
    */
   withLeftLinks?(record: GroupRecord): GroupRecord
   /**
@@ -67,7 +76,7 @@ export interface FeatureHooks {
   beforeStop?(peer: Peer): Promise<void>
   /**
    * Deletes what the feature stores for a group. The group's data is deleted by then, and its
-   * record is deleted next.
+   * record is deleted next. `isForced` is the option `force` of `groups.forget`.
    */
   forget(record: GroupRecord, isForced: boolean): Promise<void>
 }

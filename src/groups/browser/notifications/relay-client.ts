@@ -13,8 +13,9 @@ export type Outcome =
   | { readonly result: 'done'; readonly problem?: undefined }
   | {
       /**
-       * `'gone'`: the push service has ended the subscription. `'refused'`: repeating does not help.
-       * `'no-mailbox'`: the relay lacks the mailbox. `'away'`: the relay cannot serve it now.
+       * `'gone'`: the push service has ended the subscription. `'refused'`: repeating does not
+       * help. `'no-mailbox'`: the relay lacks the mailbox. `'away'`: the relay cannot be reached,
+       * or cannot serve the request now.
        */
       readonly result: 'gone' | 'refused' | 'no-mailbox' | 'away'
       readonly problem: string
@@ -25,8 +26,8 @@ const answerBytesMax = 2048
 const malformedStatus = 400
 
 /**
- * Sends the request, and never rejects. The request is small, so the browser completes it even if
- * the page closes.
+ * Sends the request, and never rejects. The request is small enough to be sent with `keepalive`, so
+ * the browser completes it even if the page closes.
  */
 export async function askRelay(
   relay: string,

@@ -38,7 +38,8 @@ export class RepeatedTask {
   }
 
   /**
-   * Waits for the run that is under way. If the work is then unfinished, it retries once at once.
+   * Waits for the run that is under way. If the work is then unfinished, this makes one more run,
+   * without waiting for the backoff.
    */
   async finish(): Promise<void> {
     await this.#runs.settled()

@@ -1,11 +1,15 @@
 /**
  * Lets photos and other files travel with a removed person's unsent edits
  * (`groups/people/edits/edit-calls.ts`). Cy has added an entry with a photo while offline, and was
- * removed before it was sent. The file of edits that she hands to an owner must have the photo too.
+ * removed before it was sent. She can export her unsent edits as a file and give it to Ada, an
+ * owner, who takes them into the group. That export must contain the photo too.
  *
- * The file of edits then has the format of a group's backup, which has two parts: `files` holds the
- * attachments, and `entries` holds the edits. `files()` gives the code of the app's option `files`.
- * In an app without that option it is `undefined`, and no attachment is packed or added.
+ * An export without attachments is only the encoded edits, which the code calls `entries`. An
+ * export with attachments has the format of a group's backup, which joins two parts, named
+ * `entries` and `files`.
+ *
+ * The dependency `files()` returns the hooks that read and store attachments. In an app that does
+ * not use files it returns `undefined`, and no attachment is packed or added.
  */
 import type { UnsentEdit } from '../../api/people.ts'
 import type { Attachments } from '../../people/edits/edit-calls.ts'
@@ -13,7 +17,7 @@ import { joinBackup, splitBackup } from '../../files/backup-file.ts'
 import { recordWithId } from '../device/group-records.ts'
 import type { PeopleDependencies } from '../device/people-hooks.ts'
 
-/** The option `files` searches these values for references to files. */
+/** The values of the edits, which are searched for references to attachments. */
 const valuesOf = (edits: readonly UnsentEdit[]): readonly Uint8Array[] =>
   edits.flatMap(({ value }) => value ?? [])
 

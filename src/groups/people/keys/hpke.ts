@@ -1,7 +1,8 @@
 /**
  * Single-shot HPKE (RFC 9180) in base mode, with DHKEM(X25519, HKDF-SHA-256), HKDF-SHA-256 and
- * AES-128-GCM. The packaged implementations draw their own randomness, which no seed can replay. So
- * this file has the RFC's key schedule, over the primitives of noble.
+ * AES-128-GCM. The packaged implementations draw their own randomness, so a simulated run that used
+ * them could not be replayed from its seed. So this file has the RFC's key schedule, over the
+ * primitives of noble.
  */
 import { gcm } from '@noble/ciphers/aes.js'
 import { x25519 } from '@noble/curves/ed25519.js'

@@ -1,6 +1,6 @@
 /**
- * Builds the HTTP answers of the routes for *albums*, which hold the groups' files. They differ
- * from a mailbox's answers by a header of their own, and by further reasons for a refusal.
+ * Builds the HTTP answers of the routes for *albums*, which hold the groups' files. These answers
+ * differ from a mailbox's by a header of their own, and by further reasons for a refusal.
  */
 import { albumStatuses, filesHeader, filesVersion } from '../../../relay-formats/album.ts'
 import { markHeader } from '../../../relay-formats/mailbox-http.ts'
@@ -13,7 +13,10 @@ export type FileRefusal = keyof typeof statuses
 
 export const fileRefusals = Object.keys(statuses) as readonly FileRefusal[]
 
-/** The header tells a device that the answer is the relay's own, and not a proxy's error page. */
+/**
+ * Adds `filesHeader`, which tells a device that the answer is the relay's own, and not a proxy's
+ * error page.
+ */
 export const withFilesHeader = (answer: Answer): Answer => ({
   ...answer,
   headers: {

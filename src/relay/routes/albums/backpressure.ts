@@ -10,7 +10,10 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { Semaphore } from '../../../store/support/semaphore.ts'
 
 const bytesAtOnce = 12 * 2 ** 20
-/** Small transfers need no permit: a thumbnail, or a signed part that is sized for a slow link. */
+/**
+ * Small transfers need no permit: a thumbnail, or one part of an upload over a slow link, where a
+ * device sends a file in small parts. The limit is 64 KiB and room for the part's signature.
+ */
 const exemptBytesMax = 65 * 1024
 const waitMsMax = 10_000
 /** How long a permit is kept while the relay waits for the client. */
@@ -36,7 +39,8 @@ export class Backpressure {
   }
 
   /**
-   * Resolves when the bytes are free, the wait has timed out, or `signal` aborts. It never rejects.
+   * Waits for a permit for `bytes`. If the wait times out or `signal` aborts, it resolves with a
+   * permit that holds nothing. It never rejects.
    */
   async acquire(bytes: number, signal: AbortSignal): Promise<Permit> {
     if (bytes <= exemptBytesMax) return exempt

@@ -1,7 +1,10 @@
 /**
  * The unencrypted *hello* of a cluster without a secret. A hello is the handshake: the first
- * message on a connection, by which a peer is admitted. `hello-seal.ts` has the format, and the
- * encrypted (*sealed*) kind.
+ * message on a connection, by which a peer is admitted. A cluster with a secret encrypts (*seals*)
+ * it (`hello-seal.ts`).
+ *
+ * The first byte of either kind is the number of keys for which the hello is sealed. That is 0 for
+ * a plain hello, and 2 while one secret replaces another.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -29,7 +32,10 @@ export const noSeal: HelloSeal = {
   }
 }
 
-/** For how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for an unknown format. */
+/**
+ * Reads from its first byte for how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for
+ * an unknown format.
+ */
 export function keysOfHello(sealed: Uint8Array): number {
   const count = sealed[0] ?? 0
   if (count <= clusterKeysMax) return count

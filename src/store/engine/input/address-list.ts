@@ -1,4 +1,7 @@
-/** Splits a text, such as one variable, into join addresses. The platform validates each of them. */
+/**
+ * Splits a text, such as the value of an environment variable, into join addresses. The platform
+ * validates each of them.
+ */
 import { addressBytesMax, joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import { contentLines } from '../../support/lines.ts'
 
@@ -26,6 +29,7 @@ export function addressList(text: string): readonly string[] {
 function canonical(part: string): string {
   // The lookbehind tries each run of separators and slashes once, which keeps the time linear.
   const address = part.replace(/(?<![\s,;/])[\s,;/]+$/, '')
-  // The WebSocket port of a peer also serves the list of its addresses.
+  // A peer's WebSocket port also serves the list of its addresses over HTTP, at `/dynamesh.json`.
+  // So `ws://host` and `http://host/dynamesh.json` both become `http://host`.
   return address.replace(/^ws(s?):\/\//i, 'http$1://').replace(/\/dynamesh\.json$/, '')
 }

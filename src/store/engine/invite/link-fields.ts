@@ -16,10 +16,10 @@ export function linkWith(page: string | URL, fields: Field[]): string {
 }
 
 /**
- * True for the link of a personal invitation, even if its later fields are cut off. Such a link has
- * a field `invitation` in place of the group's `secret`. An app's own links may have a field of
- * that name too. So the link counts only if that field has 64 hexadecimal digits, and the link also
- * names a relay.
+ * True for the link of a personal invitation, even if its later fields are cut off. Such a link
+ * invites a person without giving her the group's secret: it has a field `invitation` in place of
+ * `secret`. An app's own links may have a field of that name too. So the link counts only if that
+ * field has 64 hexadecimal digits, and the link also names a relay.
  */
 export function isInvitationLink(link: string | URL): boolean {
   const fields = fieldsOf(apartFromRoute(fragmentOf(link)))
@@ -33,6 +33,8 @@ export function fragmentOf(link: string | URL): string {
   if (text.length > linkLengthMax) throw inviteError(`has more than ${linkLengthMax} characters.`)
   if (text.includes('#')) return text.slice(text.indexOf('#') + 1)
   if (urlOf(text) === undefined) return text
+  // This URL has no fragment. If it has an invite's fields all the same, its `#` was dropped or
+  // encoded as `%23`.
   if (/secret=.*&replicas=|%23(?:secret|cluster)(?:=|%3D)/is.test(text))
     throw inviteError('is damaged: it has lost its "#". Ask for the link again.')
   return ''
@@ -64,8 +66,8 @@ export function apartFromRoute(fragment: string): string {
 }
 
 /**
- * For a value that ends in a letter or a digit, such as a peer id. Punctuation after it belongs to
- * the sentence that the link stood in.
+ * Removes the punctuation that a link has picked up from the sentence around it, such as a full
+ * stop. Use it only for a value that must end in a letter or a digit, such as a peer id.
  */
 export function withoutSentenceEnd(value: string): string {
   return value.replace(/(?<=[a-z\d])[^a-z\d]+$/i, '')

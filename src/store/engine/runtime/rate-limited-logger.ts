@@ -1,6 +1,7 @@
 /**
- * A rate-limited logger, so that unauthenticated peers cannot flood the log: a few warnings of each
- * kind a minute, and a count of the rest.
+ * A rate-limited logger, so that unauthenticated peers cannot flood the log. In each minute it
+ * passes on ten warnings with the same message, and counts the rest. The first warning after that
+ * minute also logs those counts.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'

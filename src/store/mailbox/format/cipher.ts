@@ -1,5 +1,6 @@
 /**
- * Encrypts, decrypts and signs the files (*segments*) of one mailbox, by AES-256-GCM and Ed25519.
+ * Encrypts, decrypts and signs the *segments* of one mailbox, by AES-256-GCM and Ed25519. A mailbox
+ * is a group's log at a relay, and a segment is one batch of edits in it.
  */
 import { gcm } from '@noble/ciphers/aes.js'
 import { ed25519 } from '@noble/curves/ed25519.js'

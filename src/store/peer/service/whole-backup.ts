@@ -1,9 +1,9 @@
 /**
  * Decides whether this peer's backup holds all of its group's data.
  *
- * Ben has joined a group, and exports a backup when he has downloaded half of it. A device that
- * imports this backup must not believe that it has everything, and so call its *first sync*
- * complete. So a backup says whether it is whole.
+ * Ben has joined a group, and exports a backup when he has downloaded half of it. A device's *first
+ * sync* is complete once it has all of the group's data. If Ada imports Ben's backup, her device
+ * must not conclude that its first sync is complete. So a backup says whether it is whole.
  */
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 import {
@@ -17,11 +17,13 @@ export async function isBackupWhole(run: Run): Promise<boolean> {
   const { options, protocol, isFrozen } = run
   const { firstSync } = protocol.syncProgress
   if (!isFullyReplicated(options) || firstSync === 'complete') return true
-  // The founder of a group has nobody to sync with, so her first sync stays `'none'`, unless the
-  // app has passed `founder: true`. A device may be the founder if nobody has invited it, and its
-  // data is not moving to a new link (`isFrozen`). If it has reached the group's mailbox at the
-  // relay and found nobody else's data there, its data counts as the whole group (`wholeness.ts`),
-  // and so does its backup.
+  // The founder of a group has all of its data. But she has nobody to sync with, so her first sync
+  // stays `'none'`, unless the app has passed `founder: true`.
+  //
+  // So a device counts as the founder, and its backup as whole, on three conditions. Nobody has
+  // invited it. Its data is not moving to a new link (`isFrozen`). And its first sync is still
+  // `'none'` although it has read the group's mailbox at the relay, so it has found nobody else's
+  // data there.
   const mayBeFounder = firstSync === 'none' && !options.invited && !isFrozen
   return mayBeFounder && hasReachedMailbox(run)
 }

@@ -4,8 +4,9 @@
  *
  * Say that yesterday's tab leads, and its login has expired. Ada signs in again in a new tab, so
  * only that tab's function can fetch a ticket. A function cannot be sent to another tab. So the new
- * tab keeps the call `offerTickets` open, and the leader calls back through it when it needs a
- * ticket. Like every open call, it is repeated to each new leader.
+ * tab sends the leader the call `offerTickets`, which stays unanswered. During a call the leader
+ * can ask the caller questions, and in this way it asks for a ticket. A tab sends its unanswered
+ * calls again to each new leader, so the offer outlasts a change of the leader.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -43,5 +44,7 @@ export function offerTickets(
       throw new StoreError('ERR_NOT_ADMITTED', reasonOf(cause), { cause })
     }
   }
+  // Each time that the call is sent to a leader, `attempt` gives the function that answers that
+  // leader's questions.
   return calls.run('offerTickets', [id], { attempt: () => ask })
 }

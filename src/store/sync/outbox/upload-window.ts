@@ -11,7 +11,10 @@ import { outboxBytesInFlightMax } from '../../../dynamo/core/limits.ts'
 
 /** The smallest window. A link of 1 Mbit/s carries this in half a second. */
 const bytesMin = 64 * 1024
-/** A write that took longer shrinks the window, and any other widens it. */
+/**
+ * A write that took longer than this shrinks the window by its size. A quicker one widens the
+ * window by its size, if the window was at least half full.
+ */
 const promptMs = 1000
 
 export class UploadWindow {
@@ -28,7 +31,7 @@ export class UploadWindow {
 
   /** A write that has failed counts as slow. */
   ended(bytes: number, tookMs: number, isDone: boolean): void {
-    // Only a window that was in use has shown what the link can carry.
+    // A quick write in a nearly empty window does not show that the link can carry a larger one.
     const wasInUse = 2 * this.#bytes >= this.#bytesMax
     if (!isDone || tookMs > promptMs) this.#bytesMax = Math.max(this.#bytesMax - bytes, bytesMin)
     else if (wasInUse) this.#bytesMax = Math.min(this.#bytesMax + bytes, outboxBytesInFlightMax)

@@ -1,7 +1,9 @@
 /**
  * Compatibility with the first stored format, for what its migration cannot rewrite. Applications
- * may still hold context tokens in the old encoding. And such a token is bound to the old key of a
- * collection's entry, which was the plain key `cart:42` and is now `['cart', '42']`.
+ * may still hold context tokens in the old encoding. A token is valid for one key only, and has a
+ * checksum of that key. The first format stored a collection's entry under a plain key, such as
+ * `cart:42`, where today's has `['cart', '42']`. So an old token must be checked against the plain
+ * key.
  */
 import { concatBytes } from '../../bytes/bytes.ts'
 import type { Reader } from '../../bytes/codec.ts'
@@ -13,15 +15,16 @@ import { vectorOf } from '../version-vector.ts'
 
 const REPEATED_DOTS = [1, 2] as const
 /**
- * Today's vector clocks have a Lamport *stamp* for each actor. A key's first write has this one.
+ * Today's vector clocks have a Lamport *stamp* for each actor, which the first format lacked. The
+ * actors of an old context get this stamp, which is also that of a key's first write.
  */
 const STAMP = 1
 export const COLON = 0x3a
 
 /**
- * Reads `message Context { repeated Dot vector = 1; repeated Dot loose = 2; }` to its end. It has
- * no stamps. All actors get the same one, so replicas that hold the same events still have equal
- * contexts.
+ * Reads `message Context { repeated Dot vector = 1; repeated Dot loose = 2; }` to its end. That
+ * format has no stamps. All actors get `STAMP`, so replicas that hold the same events still have
+ * equal contexts.
  *
  * @throws `ERR_WIRE_*` when the bytes are not such a context
  */
@@ -47,7 +50,8 @@ export function plainKeyOf(entryKey: Uint8Array): Uint8Array | undefined {
 
 /**
  * True for the context of an entry that a migration has copied from its plain key, and that nobody
- * has written since. Such a context has only stamps of 0, whereas every write gets at least 1.
+ * has written since. The migration gives such a copy only stamps of 0. Every write gets at least 1,
+ * and so does a context that `readFirstContext` has read.
  */
 export function isCopiedEntry(context: CausalContext): boolean {
   return context.vector.size > 0 && highestStamp(context) === 0
