@@ -2,11 +2,12 @@
  * Forces a garbage collection in Chromium, so that deleted files leave the user's disk, as after a
  * sign-out.
  *
- * Chromium keeps the file of a deleted blob in its profile while a page has a `Blob` that was read
- * from it, even one that is only garbage. If the browser ends meanwhile, the file stays until the
- * site next opens a database. A `Blob` cannot be closed, and a page has no call that collects
- * garbage. So this file asks for a buffer that is too large to allocate, which makes V8 collect
- * first.
+ * Chromium stores a blob as a file in the user's profile. After the blob was deleted from the
+ * database, that file stays while a page still has a `Blob` object for it, even one that is only
+ * garbage. If the browser ends meanwhile, the file stays until the site next opens a database.
+ *
+ * A `Blob` cannot be closed, and a page has no call that collects garbage. So this module asks for
+ * a buffer that is too large to allocate, which makes V8 collect first.
  */
 
 /** V8 takes this for a valid length and then fails to allocate it. Other engines refuse it at once. */

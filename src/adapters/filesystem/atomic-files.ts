@@ -13,8 +13,8 @@ const dayMs = 86_400_000
 const NO_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL', 'EISDIR']
 
 /**
- * Flushes the parts to a temporary file in `root`, and then has `publish` link or rename it to
- * `target`.
+ * Writes the content, `parts`, to a draft below `root`, and flushes it to the disk. It then calls
+ * `publish`, which links or renames the draft to `target`.
  */
 export async function atomicWriteIn(
   root: string,
@@ -53,7 +53,10 @@ export async function deleteOldDrafts(root: string): Promise<void> {
     await deleteIfOld(join(root, '.drafts', name))
 }
 
-/** Deletes what a crash has left. Another process may still be at work on a younger file. */
+/**
+ * Deletes a file that is more than a day old, as the leftover of a crash. A younger file stays,
+ * because another process may still be writing it.
+ */
 export async function deleteIfOld(file: string): Promise<void> {
   const found = await stat(file).catch(unlessMissing)
   if (found?.isFile() === true && Date.now() - found.mtimeMs > dayMs)

@@ -3,15 +3,19 @@
  * and the first answer wins.
  *
  * Say that Ada's phone goes from Wi-Fi to mobile data. The browser's pool still has a connection
- * over the Wi-Fi, which is dead, and `fetch` may send her request on it. That connection is now
- * busy, so a copy of the request takes another one, and gets through.
+ * over the Wi-Fi, which is dead, and `fetch` may send her request on it. While that request waits
+ * for its answer, it occupies the dead connection. So a copy of the request takes another
+ * connection, and gets through.
  *
  * This serves the callers that have no WebSocket to the relay: a first visit, the check for new
  * edits in a group whose peer is not running, and a member whose relay offers no WebSocket.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 
-/** When each copy is sent, from the start. The pool may hold more than one dead connection. */
+/**
+ * When each copy is sent, counted from the original request. There are several, because the pool
+ * may hold more than one dead connection.
+ */
 const copiesAfterMs = [1500, 3000, 8000] as const
 
 /**

@@ -34,12 +34,14 @@ export function clientsBehind(proxies: readonly string[]): ClientOf {
     const hops = [...head.matchAll(/\r\nx-forwarded-for:([^\r]*)/gi)]
       .flatMap(([, list = '']) => list.split(','))
       .map(addressOf)
-    // The client is the last address that is no trusted proxy. Whatever stands before that entry
-    // was written by the client, and may be a lie.
+    // The client is the last address that is no trusted proxy, or the first address if all are.
+    // Whatever stands before that entry was written by the client, and may be a lie.
     const index = hops.findLastIndex(hop => !isProxy(hop))
     const client = hops[Math.max(index, 0)] ?? ''
     const claim = hops[index - 1] ?? ''
     if (isIP(client) === 0) return undefined
+    // `isTrusted` is false if the connection itself does not come from a trusted proxy. The whole
+    // header may then be forged.
     const named = { address: hostText(client), isTrusted: isProxy(host) }
     return isIP(claim) === 0 ? named : { ...named, claim: hostText(claim) }
   }
@@ -54,10 +56,12 @@ export function amongProxies(proxies: readonly string[]): (address: string) => b
 }
 
 /**
- * Returns the bare IP address in one entry of the header. Some proxies, such as Azure's Application
- * Gateway, add the client's port: `192.0.2.1:4711` or `[2001:db8::1]:4711`. A proxy that listens
- * for IPv6 too writes `::ffff:192.0.2.1`, by which all visitors with IPv4 would count as one
- * network.
+ * Returns the bare IP address in one entry of the header. It removes two additions:
+ *
+ * - The client's port, which some proxies add, such as Azure's Application Gateway:
+ *   `192.0.2.1:4711` or `[2001:db8::1]:4711`.
+ * - The prefix in `::ffff:192.0.2.1`, which a proxy writes if it listens for IPv6 too. Read as
+ *   IPv6, all such addresses lie in one network, so all visitors with IPv4 would share one limit.
  */
 export function addressOf(hop: string): string {
   return hop

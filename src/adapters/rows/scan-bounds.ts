@@ -6,9 +6,10 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { ScanRange } from '../../dynamo/ports/storage.ts'
 
 /**
- * Returns the bounds of a scan, or `undefined` if its range is empty. The scan begins at `from`, or
- * just after it if `isBehind` is true. It stops before `end`, or at the end of the storage if `end`
- * is `undefined`.
+ * Returns the bounds of a scan, or `undefined` if its range is empty. The result's `from` is the
+ * greatest of the options `prefix`, `from` and `after`. The scan begins at that key, or just after
+ * it if `isBehind` is true. It stops before `end`, or at the end of the storage if `end` is
+ * `undefined`.
  */
 export function scanBounds({
   prefix,

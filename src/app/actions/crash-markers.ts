@@ -11,8 +11,9 @@ import { crashMarkersKey } from '../keys/action-keys.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 
 /**
- * Markers cost three requests, so they begin only after an action has taken this many Paxos rounds.
- * Each attempt to agree on its decision takes a round, so many rounds mean many failed attempts.
+ * The back ends agree on an action's decision by Paxos, and each attempt takes a round. So many
+ * rounds mean many failed attempts, which may be crashes. Markers are used only after this many
+ * rounds, because they cost each call three requests: a get, a put and a delete.
  */
 export const roundsWithoutMarkers = 3
 const markersMax = 5

@@ -14,7 +14,10 @@ import { Unreadable } from './reads.ts'
 import type { ScopeNames } from './types.ts'
 
 export class NamedScopes {
-  /** The entry of each scope, by the scope's name. The scopes of a fixed array have `undefined`. */
+  /**
+   * The entry of each scope, by the scope's name. The scopes of a fixed array have `undefined`, and
+   * an entry that cannot be decoded is an `Unreadable`.
+   */
   readonly entries: Map<string, unknown> = new Map()
   readonly feed: ChangeFeed<unknown> | undefined
   readonly #lifetime: Lifetime
@@ -53,6 +56,8 @@ export class NamedScopes {
       this.entries.set(id, new Unreadable(error))
       this.#lifetime.report(error)
     }
+    // The changes are reported only once the feed has caught up. After a reset, the list arrives in
+    // several pages, and a scope of a later page would seem to be gone meanwhile.
     if (!isCurrent) return
     for (const scope of this.#changed) this.#onChange(scope)
     this.#changed.clear()

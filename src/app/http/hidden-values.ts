@@ -1,6 +1,6 @@
 /**
- * Tells the app's `onError` about stored values that the HTTP handler cannot render, and so leaves
- * out, so that somebody can fix them.
+ * The HTTP handler leaves a stored value out of its answer if it cannot render it. This file tells
+ * the app's `onError` about each such value, so that somebody can fix it.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -14,8 +14,8 @@ import { encoded } from './target.ts'
 const keysMax = 4096
 
 /**
- * Has a class of its own so that it is logged without a stack: no request has failed, and the stack
- * would say nothing about the value.
+ * The error for a value that was left out. By this class the log knows to print it without a stack:
+ * no request has failed, and the stack would say nothing about the value.
  */
 export class HiddenValueError extends StoreError {}
 

@@ -1,8 +1,10 @@
 /**
- * Warns when a delayed job reuses an idempotency key (its `id`) with another time or input. For
- * example, an app tries to move a reminder from Monday to Friday by starting it again, but only
- * Monday's runs. Some apps rely on that deduplication, so `onError` gets the warning only once for
- * each job name.
+ * Warns when an app starts a delayed job twice with one idempotency key (its `id`), but with
+ * another time or input. For example, an app tries to move a reminder from Monday to Friday by
+ * starting it again. The second start counts as a duplicate, and only Monday's reminder runs.
+ *
+ * Some apps reuse ids on purpose, to have the duplicates dropped. So that they are not flooded with
+ * warnings, `onError` gets only one for each job name.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -44,9 +46,11 @@ export class ReusedIdDetector {
   }
 
   /**
-   * True if a start with this id is waiting in the queue with another time or input, or if none is
-   * waiting and the id already has the record of a run. All starts with one id are in one *strand*,
-   * a FIFO part of the queue whose items are named `STRAND:SORT_KEY` (`stored.ts`).
+   * True if the job that waits in the queue under this id has another time or input. If none waits,
+   * it is true if a job with this id is running or has run, which `runKey` records.
+   *
+   * All jobs with one id are in one *strand*, a FIFO part of the queue whose items are named
+   * `STRAND:SORT_KEY` (`stored.ts`).
    */
   async #hasConflict(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
     const { peer } = this.#dependencies

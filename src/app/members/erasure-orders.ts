@@ -22,9 +22,12 @@ export const erasedKeyOfHash = (hash: string): string => `${reservedKeys.erasedU
  * `dynamesh import` put old data back, and read this so as not to bring the erased data back too.
  */
 export interface Lockout {
-  /** True if her own entries and her files in teams are erased too. */
+  /**
+   * True if the erasure had the option `entries`. Beside her private collections, it then also
+   * erases her own entries and files in teams and in public collections.
+   */
   readonly entries: boolean
-  /** The names of the private collections. */
+  /** The names of the private collections, whose entries of this user are erased. */
   readonly private: readonly string[]
 }
 
@@ -39,9 +42,16 @@ export function lockoutIn(values: readonly Uint8Array[]): Lockout | undefined {
 }
 
 export interface Order {
-  /** `'sweep'` is a second pass after an erasure, for the writes that were in flight during it. */
+  /**
+   * What the back end is to do:
+   * - `'preview'` changes nothing, and only says what an erasure would do.
+   * - `'erase'` locks the user out, and erases her data.
+   * - `'sweep'` is a second pass after an erasure, for the writes that were in flight during it.
+   * - `'readmit'` lets an erased name log in again.
+   */
   readonly type: 'preview' | 'erase' | 'sweep' | 'readmit'
   readonly user: string
+  /** True to erase her own entries and files in teams and in public collections too. */
   readonly entries: boolean
   /** The time before which the order waits, in milliseconds since 1970. */
   readonly dueAt?: number

@@ -3,13 +3,15 @@
 /** The option `space` of a model. With `{}`, space is counted, and only `setSpace` limits it. */
 export interface SpaceBounds {
   /**
-   * The bytes of a team's entries, shared text and files together. Its history may take as many
-   * again. Files in a team with a quota count for that team alone, also after their uploader has
-   * left. Other files count against `userBytesMax` of the server's option `files`.
+   * The bytes of a team's entries, shared text and files together. The team's history has a
+   * separate quota of the same size. Files in a team with a quota count for that team alone, also
+   * after their uploader has left. Other files count against `userBytesMax` of the server's option
+   * `files`.
    *
    * The server warns when a history has used 80 % of its quota, and when it is full, once a day
-   * each. A full history refuses no write, but its new records have `lacksValues`. Raise the quota
-   * with `setSpace` then, because a shorter `keepMs` applies only to new records.
+   * each. A full history refuses no write. But its new records lack the values before and after the
+   * change, and say so with `lacksValues`. Raise the quota with `setSpace` then. Shortening the
+   * history's `keepMs` frees no space, because it applies only to new records.
    * @default no quota
    */
   readonly teamBytesMax?: number | undefined
@@ -22,10 +24,14 @@ export interface SpaceBounds {
    */
   readonly publicBytesMax?: number | undefined
   /**
-   * The existing teams that one user may have founded from a page, also if she has left them. With
-   * 0, only the back end founds teams. The teams that she has founded offline, and that the server
-   * does not know yet, share one further `teamBytesMax`. If only the server can tell that she is
-   * past the limit, she gets a problem in place of `ERR_LIST_FULL`.
+   * How many teams one user may found from a page. A team counts for as long as it exists, even if
+   * she has left it. With 0, only the back end founds teams.
+   *
+   * Past the limit, founding fails with `ERR_LIST_FULL`. If her device cannot tell that she is past
+   * it, the call succeeds, and the server's refusal is reported to her later as a problem.
+   *
+   * She can fill a team that she has founded offline before the server knows of it. All such teams
+   * of hers share one quota of `teamBytesMax`, apart from the quotas of her other teams.
    * @default as many as she can be a member of
    */
   readonly foundedMax?: number | undefined

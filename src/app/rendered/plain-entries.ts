@@ -1,6 +1,7 @@
 /**
- * Reduces server-rendered rows to plain JSON. They travel to the browser as JSON, and a value that
- * JSON would change would not hydrate.
+ * Reduces the entries of a server-rendered list, here called *rows*, to plain JSON. They travel to
+ * the browser as JSON. If that changed a value, the browser's first render would differ from the
+ * server's HTML, and hydration would fail.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
@@ -18,8 +19,8 @@ const warned = /* @__PURE__ */ new RecentMap<string, true>(1024)
  *
  * - Its stored JSON is nested too deeply, or has a number like `1e999`. Any user can store that, so
  *   it must never break the page.
- * - The app has a mistake, such as a codec that gives a `Date`. This function throws such an error
- *   if no row at all is left, so that the developer notices.
+ * - The app has a mistake, such as a codec that gives a `Date`. If no row at all is left, this
+ *   function throws the error of that mistake, so that the developer notices.
  */
 export function plainEntries<Value>(
   list: string,

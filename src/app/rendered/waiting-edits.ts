@@ -10,11 +10,15 @@ interface WaitingEdit {
   readonly make: (peer: Peer) => void
 }
 
-/** The queued edits all become calls at once, and a peer takes only so many. */
+/**
+ * The most edits that may wait. When the peer has loaded, they all become calls at once, and a peer
+ * refuses calls with `ERR_OVERLOADED` if it has too many.
+ */
 export const waitingMax = 500
 
 const waiting = /* @__PURE__ */ new Set<WaitingEdit>()
 
+/** The queue is only in memory, so the browser asks the user before she leaves the page. */
 const warnBeforeUnload = (event: Event): void => event.preventDefault()
 
 /** @throws `ERR_OVERLOADED` */

@@ -137,8 +137,8 @@ function mailboxesOf(invocation: Invocation, terminal: Terminal): RelayMailboxOp
 
 /**
  * Warns if the relay ignores `PORT`. A hosting service such as Render sets that variable to the
- * port that its proxy connects to, from another machine. By default the relay listens on its own
- * port and only on loopback, where that proxy cannot reach it.
+ * port that its proxy connects to, from another machine. Without `--port` and `--host`, the relay
+ * listens on `relayPortDefault` and only on loopback, where that proxy cannot reach it.
  */
 function hostingWarning(invocation: Invocation, { environment }: Terminal): string | undefined {
   if (!environment['PORT']) return undefined
@@ -243,6 +243,7 @@ export const relayCommand: Command = {
       proxies: invocation.has('proxy') ? invocation.list('proxy') : undefined,
       limits: givenLimits(invocation, limitHelp),
       mailboxes: mailboxesOf(invocation, terminal),
+      // With `--metrics-port`, `/metrics` is taken off the relay's public port.
       metrics: !invocation.has('metrics-port'),
       onWarning: warn
     })

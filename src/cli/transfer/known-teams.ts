@@ -1,7 +1,7 @@
 /**
- * Checks that the teams into which an import writes exist. A team's collection has one list for
- * each team, whose name has the team's id. With a mistyped id, the import would succeed, but fill a
- * list that no page ever reads.
+ * Makes sure that an import writes only into teams that exist. A collection that belongs to teams
+ * has one list for each team, and the list's name contains the team's id. With a mistyped id, the
+ * import would succeed, but fill a list that no page ever reads.
  */
 import { teamOfName } from '../../app/model/ids.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -30,6 +30,8 @@ export class KnownTeams {
     for (const list of new Set(keys.map(key => listAndIdOf(key)[0] ?? ''))) {
       const [name, scope] = partsOfList(list)
       if (scope === undefined || !teamCollections.includes(name)) continue
+      // `jobs:acme/photos` gives the team `acme`. If the name has no well-formed team id, the scope
+      // is looked up as it is.
       const team = teamOfName(list) ?? scope
       if (this.#found.get(team) === true) continue
       if (!(await teamExists(this.#access, team)))

@@ -9,7 +9,14 @@
  * files which its entries refer to.
  */
 
-/** The files that were last named by one and the same call of `needed`. */
+/**
+ * What one call of `needed` has returned, and what it has read to find that out. A file that a
+ * later call returns again moves to that call's `NamedFiles`.
+ *
+ * The sources guard against a wrong deletion. Say that Ada's app has named a photo from an
+ * encrypted list. She then opens an older version of the app, whose `needed` does not read that
+ * list. The photo is no longer named, but its sources show that its entry may still exist.
+ */
 export interface NamedFiles {
   readonly files: readonly string[]
   /** The lists and keys that the call has read (`stored-references.ts`). */
@@ -21,14 +28,20 @@ export interface FileMemory {
   readonly replicaId: string
   /** The relays whose album this replica has listed at least once. */
   readonly relays: readonly string[]
-  /** The files that the option `needed` has named on this device, while an album has them. */
+  /**
+   * The files that `needed` has ever returned on this device. A file is forgotten once `needed` no
+   * longer returns it and no album has it.
+   */
   readonly named: readonly NamedFiles[]
   /**
    * The files that an album already had when this replica first listed it, and to which the replica
    * has never had a reference. Their entries may be with members whom it has yet to hear from.
    */
   readonly unexplained: readonly string[]
-  /** The files that the last search has found in the records of a history, and when that was. */
+  /**
+   * The files that the group's history refers to, which `needed` does not cover. They were found by
+   * the last search of all stored values, at the time `wallMs`.
+   */
   readonly recorded?: { readonly files: readonly string[]; readonly wallMs: number } | undefined
 }
 

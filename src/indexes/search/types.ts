@@ -16,13 +16,15 @@ export interface SearchOptions<Value> {
   /** Tells several searches of one list apart. @default '' */
   readonly name?: string | undefined
   /**
-   * Raise it whenever the texts or `orderBy` change their results. The index is then built again.
+   * Raise it whenever you change what `orderBy` or the function that gives the texts returns. The
+   * index is then built again.
    * @default 1
    */
   readonly version?: number | undefined
   /**
-   * Sorts the results, as by `entry => entry.at`. A search for a rare word then passes one key of
-   * each entry, so it is slower in a long list.
+   * Sorts the results, as by `entry => entry.at`. A search then walks the entries in this order,
+   * and skips those that do not match. For a rare word it may walk all of them, so it is slower in
+   * a long list.
    * @default by the word that was found, and then by id
    */
   readonly orderBy?: ((value: Value) => IndexKeyPart) | undefined
@@ -36,12 +38,13 @@ export interface SearchQuery {
 }
 
 /**
- * Finds the entries in which each word of a text begins a word. In a script without spaces, a word
- * is found anywhere. A text without words finds nothing.
+ * Finds entries by the beginnings of their words. Every word of the query must match, so "oat mi"
+ * finds "Oat milk". In a script without spaces, a word of the query may match anywhere in a text. A
+ * query without words finds nothing.
  */
 export interface Search<Value> {
   /**
-   * Reads the entries that are found. It waits until the index is whole.
+   * Reads the entries that are found. It waits until the index has been built for the whole list.
    *
    * @example const { entries } = await notes.entries('fev', { limit: 20 })
    */

@@ -63,7 +63,11 @@ export abstract class Transfer implements Caller {
     }
   }
 
-  /** Sends heartbeats during `wait`, whose signal aborts after `longPollMs` or with the transfer. */
+  /**
+   * Holds the request open while `wait` waits for news. Meanwhile it sends the client a byte at
+   * intervals, by which the client can tell a waiting relay from a dead connection. The signal of
+   * `wait` aborts when the long poll's time is up (`longPollMs`), or when the transfer aborts.
+   */
   abstract longPoll(wait: (signal: AbortSignal) => Promise<void>): Promise<void>
 
   /** Reads the body. `accept` gets the size of each chunk and the sum so far, and throws to refuse. */

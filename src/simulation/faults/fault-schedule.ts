@@ -1,7 +1,7 @@
 /**
- * The schedule of a run's faults: a list that the seed decides, entry by entry. Every entry draws
- * from a generator of its own, so leaving one out changes nothing about the others. That is what
- * lets a failing run be reduced to the few faults that it takes (`shrink.ts`).
+ * The schedule of a simulation's faults: a list that the seed decides, entry by entry. Every entry
+ * draws from a random generator of its own, so leaving one out changes nothing about the others.
+ * `shrink.ts` relies on that to reduce a failing run to the few faults that cause its failure.
  */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { FaultKind } from './fault-kinds.ts'
@@ -21,7 +21,7 @@ export interface FiredFault<Kind extends string = FaultKind> {
   readonly number: number
   readonly kind: Kind
   readonly atMs: number
-  /** To whom, and for how long. */
+  /** A description for people: whom the fault has hit, and for how long. */
   readonly what: string
 }
 

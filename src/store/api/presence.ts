@@ -20,12 +20,14 @@ export interface Visitor<State> {
 }
 
 /**
- * The visitors of a room, ordered by name. One that has not changed is the same object as before.
+ * The visitors of a room, ordered by name. A visitor that has not changed is the same object as in
+ * the previous list.
  */
 export type Visitors<State> = readonly Visitor<State>[] & {
   /**
    * Set while the room refuses you: `ERR_FORBIDDEN` without a grant, `ERR_OVERLOADED` when it is
-   * full. That passes by itself. Once the peer has stopped, the room is empty and this says why.
+   * full. The error goes away by itself when its cause does. Once the peer has stopped, the room is
+   * empty and this says why.
    */
   readonly error?: StoreError
 }
@@ -33,12 +35,12 @@ export type Visitors<State> = readonly Visitor<State>[] & {
 /** A room, as a live value of its visitors. */
 export interface Presence<State> extends Live<Visitors<State>> {
   /**
-   * Shows you to the others while you are subscribed; `undefined` hides you. Throws
-   * `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON. It also throws for a state that is no JSON,
-   * such as one with `NaN`, and `-0` becomes `0`.
+   * Shows you to the others while you are subscribed; `undefined` hides you. The state travels as
+   * JSON, so `-0` becomes `0`. Throws for a state that is no JSON, such as one with `NaN`, and
+   * throws `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON.
    *
    * Your own list changes at once. The others get about twelve updates a second at most, each with
-   * only the visitors that have changed. A visitor that has not changed stays the same object.
+   * only the visitors that have changed.
    *
    * @example room.set({ name: 'Ada', state: { typing: true } })
    */

@@ -1,35 +1,44 @@
 /**
- * Compresses the metadata of a CRDT value's registers for storage. Each value of a register has a
- * *stamp* in the place of its actor (`stamps.ts`). A stamp consists of:
+ * Shortens the metadata of a CRDT value for storage. In its long form, that metadata would add half
+ * to a new record of 200 bytes. Encoding shortens it and decoding restores it, so other code knows
+ * only the long form.
  *
- * - `*`, and a *tag* of four characters that stands for the writer
- * - five characters that name a *run*, a series of values that one page has written into the
- *   register
- * - the schema version in braces, if that is above 1, and the runs that the value has replaced
+ * The metadata belongs to *registers*, such as the field `title` of a task. Each value of a
+ * register is stored as `[actor, counter, timeMs, json]`. The slot `actor` holds a *stamp*, a text
+ * that says who wrote the value and which values it has replaced (`stamps.ts`). For example, the
+ * stamp `*Qx3fk9ZbA7hTq0` consists of:
  *
- * A list of writers at the root (`writers.ts`) has a *byline* for each tag, which gives the
- * writer's peer id, usually *packed* into 40 characters (`bylines.ts`).
+ * - `*`, which marks a stamp.
+ * - `Qx3f`, the *tag*: four characters that stand for the writer.
+ * - `k9ZbA`, the *run*: five characters that name a series of values which one page has written
+ *   into this register, each on top of the one before.
+ * - The schema version in braces, which is left out here because it is 1.
+ * - `7hTq0`, an earlier run that the value has replaced. There can be several, or none.
  *
- * Spelled out, stamps and bylines would add half to a new record of 200 bytes. Encoding shortens
- * them in two ways, and decoding undoes both, so other code knows only the long form.
+ * A list of writers at the root of the CRDT value (`writers.ts`) has a *byline* for each tag. The
+ * byline gives the writer's peer id, usually *packed* into 40 characters (`bylines.ts`).
  *
- * - In a new entry, a stamp's run begins with its tag, and the tag's last two characters follow
- *   from the value's time. So only three characters are stored: the tag's first two and the run's
- *   last.
- * - A writer's packed id is taken out of the list, and stored inside the first of her stamps.
+ * There are two savings:
+ *
+ * - The stamps with which an entry is created look like `*k9TTk9TTZ`. The run `k9TTZ` begins with
+ *   the tag `k9TT`, and the two characters `TT` can be computed from the value's time. So only
+ *   `k9Z` is stored.
+ * - A writer's byline is taken out of the list, and her packed id is stored inside the first of her
+ *   stamps. Where her tag can be computed from that id, the id takes the tag's place, after a `&`.
  *
  * | long form | stored | stored with the packed `ID` |
  * | --- | --- | --- |
- * | `*k9TTk9TTZ`, where `TT` follows from the time | `k9Z` | `k9ZID` |
- * | `*Qx3fk9ZbA7hTq0`, where the tag `Qx3f` follows from the id | the same | `&IDk9ZbA7hTq0` |
+ * | `*k9TTk9TTZ` | `k9Z` | `k9ZID` |
+ * | `*Qx3fk9ZbA7hTq0` | unchanged | `&IDk9ZbA7hTq0` |
  *
- * Each stored stamp must say by itself what its value has replaced, because a page of 0.10.0 may
- * overwrite any field, and the stamp with it. Only the writer's id is shared between stamps. If the
- * overwritten stamp held Ada's id, her other values merge as before, but no longer name their
- * writer.
+ * Pages that still run release 0.10.0 know no stamps, and that limits the savings in two ways:
  *
- * Stamps inside a map keep the long form. A map's snapshots (`snapshots.ts`) quote them, and a page
- * of 0.10.0 compares those quotes with what is stored.
+ * - Such a page may overwrite any field, and the field's stamp with it. So no stamp may need
+ *   another one to say what its value has replaced. Stamps share only the writer's id. If the
+ *   overwritten stamp held Ada's id, her other values merge as before, but no longer name their
+ *   writer.
+ * - Stamps inside a map keep the long form. A map's snapshots (`snapshots.ts`) contain copies of
+ *   them, and such a page compares those copies with the stamps as they are stored.
  */
 import type { Dotted } from '../api/data-types.ts'
 import { bylineOfPacked, packedIn, packedLength, tagIn, tagLength, tagOfPacked } from './bylines.ts'
@@ -40,8 +49,11 @@ export type PlainNode = [values: readonly Dotted[], children: [name: string, nod
 export const REGISTER_NODE = '='
 export const WRITERS_NODE = '@w'
 
+/** A stored stamp like `k9Z` or `k9ZID`, with an optional schema version. */
 const shortStamp = /^[\w-]{3}(?:[#-[\]-~]{40})?(?:\{\d{1,16}\})?$/
+/** A stored stamp that begins with `&ID`. */
 const stampWithId = /^&[#-[\]-~]{40}/
+/** A long form like `*k9TTk9TTZ`. It captures the tag, the run's last character and the version. */
 const stampOfCreation = /^\*([\w-]{4})\1([\w-])(\{\d+\})?$/
 
 const base64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
@@ -51,9 +63,10 @@ export const twoDigitsOf = (number: number): string =>
   base64.charAt((number >> 6) & 63) + base64.charAt(number & 63)
 
 /**
- * The tag of the values that an entry is created with: two `digits` that the page chooses, and two
- * from the time. Some browsers round their clocks, so that all times are multiples of one step.
- * With a prime modulus, such times still give every remainder.
+ * The tag of the values that an entry is created with, like `k9TT`. `digits` are the two characters
+ * that the page chooses, and the other two are computed from the time. Some browsers round their
+ * clocks, so that all times are multiples of one step. The modulus 4093 is a prime, so such times
+ * still give every remainder.
  */
 export const creationTag = (digits: string, timeMs: number): string =>
   digits + twoDigitsOf(timeMs % 4093)
@@ -86,6 +99,7 @@ export function compactStamps(root: PlainNode): void {
   const spelled = ([stamp, , timeMs]: Dotted): string => {
     if (!stamp.startsWith('*')) return stamp
     const tag = tagIn(stamp.slice(1))
+    // `field` is the run's last character. It is set only for a stamp like `*k9TTk9TTZ`.
     const [, , field, version = ''] = stampOfCreation.exec(stamp) ?? []
     if (field !== undefined && tag === creationTag(tag.slice(0, 2), timeMs))
       return tag.slice(0, 2) + field + take(tag, () => true) + version

@@ -21,7 +21,10 @@ export function typeOfChange({ before, after }: Values): 'added' | 'edited' | 'd
   return after === undefined ? 'deleted' : 'edited'
 }
 
-/** The fields that differ, or both whole values if one of them has no fields. */
+/**
+ * Returns the fields that differ. If one of the values is no plain object, such as a string or an
+ * array, it returns no fields and both whole values.
+ */
 export function differenceOf({ before, after }: Values): Difference {
   const oldFields = fieldsOf(before)
   const newFields = fieldsOf(after)
@@ -62,7 +65,8 @@ function isTyping(before: string, after: string): boolean {
   const [short, long] = before.length < after.length ? [before, after] : [after, before]
   let start = 0
   while (start < short.length && short[start] === long[start]) start++
-  // To empty a field at once, as when Ada takes Ben's name off a job, is a change of its own.
+  // Emptying a field in one step is not typing, as when Ada takes Ben's name off a job. Only
+  // deleting its single remaining character is.
   const isEmptiedAtOnce = after === '' && before.length !== 1
   return long.endsWith(short.slice(start)) && !isEmptiedAtOnce
 }

@@ -1,11 +1,13 @@
 /**
- * Tells a session (`session.ts`) that a slow transfer on its direct connection is still moving, so
- * that nothing times out behind it.
+ * Keeps a slow transfer from being mistaken for a dead peer. It serves a *session* (`session.ts`)
+ * on a direct connection to one peer, which is one that does not go through a relay.
  *
- * Say that Ada sends a large value to ten peers over one slow uplink. Seconds pass between two of
- * the parts that go to Ben. Her replies and heartbeats for him wait behind those parts, although
- * the connection is healthy. So this watch calls `moved` every `reportEveryMs`, until the transfer
- * ends or has made no progress for `pauseMsMax`.
+ * Say that Ada sends a large value to ten peers over one slow uplink. The value goes in parts, and
+ * seconds pass between two of the parts for Ben. Her replies and heartbeats for him are queued
+ * behind those parts, so they would time out although the connection is healthy.
+ *
+ * So this watch calls `moved` every `reportEveryMs`, and the session counts each call as a sign of
+ * life. The calls stop when the transfer ends, or has made no progress for `pauseMsMax`.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 

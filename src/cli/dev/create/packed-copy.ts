@@ -1,6 +1,7 @@
 /**
- * Packs the running package, whether it came from a checkout, a tarball or git. A new app depends on
- * that tarball, so it installs on any machine, and without a release on npm.
+ * Makes a tarball of the dynamesh package that this command runs from, whether that came from a
+ * checkout, a tarball or git. A newly created app depends on this tarball, so the app installs on
+ * any machine, and without a release on npm.
  */
 import { exec } from 'node:child_process'
 import { existsSync } from 'node:fs'

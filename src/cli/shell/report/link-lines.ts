@@ -2,6 +2,11 @@
 import type { PeerStatus } from '../../../store/api/status.ts'
 import { shortPeer } from './short-peer.ts'
 
+/**
+ * `connections` are those that are open now. `links` say for each other member how it is reached,
+ * and what prevents a direct connection (its `obstacle`). The way `on-demand` is that of a large
+ * cluster, where a member is dialled only when there is something to send.
+ */
 export function linkLines({
   connections,
   links,

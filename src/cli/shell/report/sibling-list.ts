@@ -14,8 +14,9 @@ import { wallTime } from './wall-time.ts'
 const previewLength = 24
 
 /**
- * A table of siblings, numbered as `get --sibling` counts them. With `isReadable`, the column
- * `BEGINS` shows a collection's entry as the JSON of its value, and not in its stored form.
+ * A table of siblings, numbered as `get --sibling` counts them. The column `BEGINS` shows the
+ * beginning of each value as it is stored. With `isReadable`, a value that is a collection's entry
+ * is decoded first, and shown as JSON.
  */
 export function siblingTable(siblings: readonly SiblingInfo[], isReadable = false): string {
   const columns = [

@@ -1,4 +1,7 @@
-/** Reads the file of a backup, which may be compressed with gzip. */
+/**
+ * Reads the file of a backup, which may be compressed with gzip. There are two kinds: an app's
+ * backup is a tar archive, and a single peer's backup begins with the text `dynamesh backup`.
+ */
 import { open, stat } from 'node:fs/promises'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
@@ -7,6 +10,7 @@ const gzipMagic = Uint8Array.of(0x1f, 0x8b)
 /** Where the first header of a tar archive says "ustar". */
 const tarMagicAt = 257
 
+/** Yields the file's content, decompressed. `onChunk` gets the size of each yielded chunk. */
 export async function* bytesOf(
   file: string,
   onChunk?: (bytes: number) => void
@@ -27,8 +31,8 @@ export async function* bytesOf(
 }
 
 /**
- * True for the backup of an app, which is a tar archive. A pipe never counts, because it cannot be
- * looked at and then read again.
+ * True for the backup of an app. It is always false for a pipe, because looking at a pipe's first
+ * bytes would take them away from the later read.
  */
 export async function isOfApp(file: string): Promise<boolean> {
   try {
@@ -38,8 +42,7 @@ export async function isOfApp(file: string): Promise<boolean> {
       start = Buffer.concat([start, chunk])
       if (start.length >= 2 * tarMagicAt) break
     }
-    // A peer's backup may have "ustar" at that offset by chance, so its own first words rule it
-    // out.
+    // A peer's backup may have "ustar" at that offset by chance, so its beginning is checked too.
     return (
       start.indexOf('ustar', tarMagicAt) === tarMagicAt && start.indexOf('dynamesh backup') !== 0
     )

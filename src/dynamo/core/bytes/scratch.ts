@@ -1,9 +1,9 @@
 /**
  * A buffer pool, for bytes that are needed only for a moment.
  *
- * V8 answers every few dozen megabytes of new buffers with a full garbage collection, however
- * briefly they live. So a copy of a large value costs ten times as much in a new buffer as in a
- * used one.
+ * V8 runs a full garbage collection each time a few dozen megabytes of new buffers have been
+ * allocated, however briefly they live. So copying a large value into a new buffer costs ten times
+ * as much as copying it into a used one.
  */
 import { pooledCopy } from './pooled-bytes.ts'
 import { Writer } from './codec.ts'
@@ -24,8 +24,9 @@ export function giveBack(writer: Writer): void {
 }
 
 /**
- * Copies what a borrowed writer holds, and returns the writer to the pool. A small copy shares its
- * buffer with other small arrays (`pooled-bytes.ts`), so it must not be handed to a user.
+ * Copies what a borrowed writer holds, and returns the writer to the pool. The copy must not be
+ * handed to a user: a small one shares its buffer with unrelated arrays (`pooled-bytes.ts`), and
+ * keeps that whole buffer alive.
  */
 export function finishBorrowed(writer: Writer): Uint8Array {
   const bytes = pooledCopy(writer.view())

@@ -1,8 +1,10 @@
 /**
- * Array helpers for the short lists that every request makes, tuned for V8. `push`, spread and
- * `filter` would reserve space for sixteen more items each time. The built-in `map` and `filter`
- * return arrays with another internal representation once V8 has optimized them, and V8 must then
- * recompile the code that uses those arrays.
+ * Array helpers for the short lists that every request makes. They avoid two costs in V8:
+ *
+ * - `push`, spread and `filter` reserve space for sixteen more items. Here a result begins as an
+ *   array of exactly one item, so `mapped` and `filtered` need `push` only from the second item on.
+ * - Once V8 has optimized the built-in `map` and `filter`, they return arrays with another internal
+ *   representation. V8 must then recompile the code that uses those arrays.
  */
 
 export const none: readonly never[] = []

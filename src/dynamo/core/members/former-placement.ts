@@ -4,7 +4,8 @@
  *
  * The signed member record cannot get a new field for that, because peers of earlier releases
  * refuse a record with an unknown field. So the former placement is encoded as the record's last
- * address, like `/former/4/6575` for the weight 4 and the zone `eu`, whose name is in hexadecimal.
+ * address. For example, `/former/4/6575` has the weight 4 and the zone `eu`, which is `6575` in
+ * hexadecimal.
  */
 import { fromHex, toHex } from '../bytes/bytes.ts'
 import { decodeUtf8, encodeUtf8 } from '../bytes/codec.ts'

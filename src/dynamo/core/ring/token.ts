@@ -18,6 +18,7 @@ import { Writer } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
 import type { PeerId } from '../identifiers.ts'
 
+/** About 2^32 divided by the golden ratio. Its multiples spread small numbers over 32 bits. */
 const GOLDEN = 0x9e3779b1
 
 /** Seeds of one peer's tokens, two 32-bit words for each. */
@@ -26,6 +27,7 @@ export type TokenSeeds = Uint32Array
 /** The seeds of the `weight` tokens of `peer` in `cluster`. */
 export function tokenSeeds(cluster: string, peer: PeerId, weight: number): TokenSeeds {
   const name = new Writer(256)
+  // `true` writes a field even if its text is empty.
   name.string(1, cluster, true)
   name.string(2, peer, true)
   const digest = sha256(name.view())

@@ -39,5 +39,9 @@ export function parseDot(text: string): Dot {
   return { actor: actor as Actor, counter: Number(counter) }
 }
 
-/** A placeholder for a write that is known only by its request id. No replica has the id 0. */
+/**
+ * A placeholder for a write that is known only by its request id. An actor consists of a replica id
+ * of 16 digits and an epoch of 8. Here the replica id is all zeros, which no replica has, so this
+ * is the dot of no real write.
+ */
 export const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }

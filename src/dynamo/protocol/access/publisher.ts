@@ -4,8 +4,7 @@
  *
  * `operator.ts` has one publisher for revocations, which lock a peer out, and one for cutoffs,
  * which end a client's present tickets. A statement counts as confirmed when it comes back: Ada
- * publishes it, and Ben, who has received it, passes it back to her. The only member of a cluster,
- * if it is a server, confirms by storing it.
+ * publishes it, and Ben, who has received it, passes it back to her.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
@@ -40,8 +39,7 @@ export class Publisher<
     const signature = membership.signer.sign(this.list.kind.signedBytes(payload))
     const ticket = membership.record?.ticket ?? new Uint8Array()
     this.list.take([{ ...payload, issuer: self, signature, ticket }], () => {
-      // A server that is the only member has nobody to pass the statement back. So it confirms the
-      // statement itself, if its disk has it (`isKept`).
+      // Nobody can pass the statement back to a lone server. `isKept` says if its disk has it.
       const isLoneServer =
         membership.view.present.length === 1 && membership.record?.durable === true
       if (isLoneServer) this.io.at(0, () => waiter.end(this.list.isKept(payload.peer)))
@@ -50,8 +48,10 @@ export class Publisher<
 
   #onReceived(statements: readonly Payload[]): void {
     for (const waiter of this.#waiting) {
-      // The list keeps one statement about each peer: the one that a full list would evict last. So
-      // the waiter is confirmed by its own statement, and also by any that would replace it.
+      // The list keeps only one statement about each peer. Of two, it drops the one that
+      // `isForgottenBefore` the other. Say that Ada revokes a peer, and Ben has a later revocation
+      // of the same peer. He keeps his own, so hers never comes back. A waiter is therefore
+      // confirmed by its own statement, and also by any that would replace it.
       const confirms = (statement: Payload): boolean =>
         statement.peer === waiter.payload.peer &&
         !this.list.kind.isForgottenBefore(statement, waiter.payload)

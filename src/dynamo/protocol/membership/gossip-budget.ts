@@ -26,7 +26,7 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
   #outdated = new Set<string>()
   #repeats = new Counts<PeerId>()
 
-  /** True if a further message of this peer may be processed. */
+  /** Counts a message of the sender `from`. Returns false if this second's budget has no room. */
   take(from: PeerId): boolean {
     const second = Math.floor(this.nowMs / 1000)
     if (second !== this.#second) {

@@ -3,11 +3,11 @@
  * starts (`store/engine/driver/assembly.ts`). A *run* lasts from a peer's start to its stop. The
  * version is the pair of `incarnation` and `sequence`.
  *
- * A new device goes through a probation, called *settling* (`settling.ts`). Say that Ada opens the
- * page for the first time, and closes it soon after. She begins with weight 0, so she owns no
- * partition, and her visit moves no data. She also has incarnation 0, which keeps her out of the
- * other peers' member lists meanwhile. Ben, who owned data in his last run and has not been removed
- * since, starts with his full weight.
+ * A new device goes through a probation, called *settling* (`settling.ts`), and has *settled* once
+ * that is over. Say that Ada opens the page for the first time, and closes it soon after. She
+ * begins with weight 0, so she owns no partition, and her visit moves no data. She also has
+ * incarnation 0, which keeps her out of the other peers' member lists meanwhile. Ben, who owned
+ * data in his last run and has not been removed since, starts with his full weight.
  */
 import { nextRun, storesData, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
@@ -23,9 +23,10 @@ export function startOfRun(
   const { incarnation, sequence } = nextRun(last)
   const wasOwner = last !== undefined && storesData(last) && !isGone(last.status)
   const initialWeight = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
-  // Incarnation 0 means that the probation has never ended. A device stays out of the member lists
-  // only during that first probation. A server, or a device that has settled before, is listed even
-  // while its weight is 0.
+  // A device stays out of the member lists only until it has settled for the first time. A server,
+  // or a device that has settled before, is listed even while its weight is 0. In a first run, the
+  // peer has yet to settle if it has a probation at all (`settleMs`). In a later run, the stored
+  // record tells, because its incarnation stays 0 until the peer has settled.
   const hasNeverSettled = last === undefined ? settleMs > 0 : incarnation === 0
   const isUnlisted = initialWeight === 0 && !durable && hasNeverSettled
   return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: initialWeight }

@@ -38,7 +38,9 @@ function cipherOf(secret: string): Cipher {
     new Uint8Array(hkdfSync('sha256', secret, salt, 'dynamesh stream 1', 32))
   return {
     seal: async (name, bytes) => {
-      // The object of an upload is `files/STREAM/u…`. Most uploads are photos, which do not shrink.
+      // An object named `files/STREAM/u…` has a file that a user has uploaded. Most uploads are
+      // photos, which do not shrink, so they get level 0: no compression. All else gets level 1,
+      // the fastest.
       const level = /^files\/\d+\/u/.test(name) ? 0 : 1
       const compressed =
         bytes.length < syncBytesMax
@@ -62,7 +64,8 @@ function cipherOf(secret: string): Cipher {
         compressed.length < syncBytesMax
           ? inflateRawSync(compressed)
           : await promisify(inflateRaw)(compressed, { chunkSize })
-      // The result is a plain `Uint8Array`, because a caller's `slice` of a Buffer would not copy.
+      // zlib returns a `Buffer`, whose `slice` shares its memory. Callers expect `slice` to copy,
+      // so they get a plain `Uint8Array`.
       return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
     }
   }

@@ -34,6 +34,7 @@ export interface ObjectState {
   readonly storage: ObjectStorage
   acceptWebSocket(socket: WorkerSocket): void
   getWebSockets(): readonly WorkerSocket[]
+  /** Has Cloudflare answer one fixed message with a fixed reply, without waking the object. */
   setWebSocketAutoResponse(pair?: unknown): void
   getWebSocketAutoResponseTimestamp(socket: WorkerSocket): Date | null
 }
@@ -46,6 +47,10 @@ export interface Namespace {
   getByName(name: string): Fetcher
 }
 
+/**
+ * The names under which the Worker finds its classes of objects. A topic's object connects the
+ * peers of one group, a mailbox's object stores one mailbox, and a ledger's object keeps quotas.
+ */
 export const bindingNames = ['RELAY_TOPICS', 'RELAY_MAILBOXES', 'RELAY_LEDGER'] as const
 
 export type Bindings = Readonly<Record<(typeof bindingNames)[number], Namespace>> & {

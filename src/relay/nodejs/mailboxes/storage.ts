@@ -15,7 +15,10 @@ import { OptionReader } from '../../../store/support/option-reader.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { MailboxSettings } from './options.ts'
 
-/** The words with which the bucket's errors tell the operator what to do. */
+/**
+ * The pieces of advice that the bucket puts into its error messages for the operator. `whenMissing`
+ * follows the sentences "The folder … is not there. Mount its disk."
+ */
 const remedies: Remedies = {
   option: 'mailboxes',
   setting: 'the storage of the mailboxes',

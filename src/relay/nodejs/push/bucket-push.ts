@@ -1,6 +1,7 @@
 /**
- * Web Push in a Node.js relay. A mailbox's *record* lists the subscribed devices of its group. It
- * is the object `push/ID` in the bucket of the mailboxes.
+ * Web Push in a Node.js relay. For each mailbox, the relay stores a *record* that lists the
+ * subscribed devices of the mailbox's group. That record is the object `push/ID` in the bucket that
+ * also has the mailboxes, where `ID` is the mailbox's id.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { pushActions, pushStatuses } from '../../../relay-formats/push.ts'
@@ -49,6 +50,7 @@ export class BucketPush extends PushServer {
     for (const { name } of await this.#bucket.list(prefix)) {
       const id = name.slice(prefix.length)
       if (!/^[\da-f]{64}$/.test(id)) continue
+      // No request can change this mailbox's record between the check and the delete.
       await this.exclusively(id, async () => {
         if (!(await this.#hasMailbox(id))) await this.#bucket.delete([name])
       })

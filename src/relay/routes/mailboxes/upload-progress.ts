@@ -1,7 +1,8 @@
 /**
  * Tracks the appends to a mailbox whose HTTP bodies are still arriving. A member who sends a large
- * one can ask, in a second request, how many of its bytes the relay has got. A `Transfer` is any
- * HTTP request with its answer, so both the upload and the question are transfers.
+ * one must tell a slow upload from a stalled one. So it asks, in a second request, how many of the
+ * bytes the relay has got. A `Transfer` is any HTTP request with its answer, so both the upload and
+ * the question are transfers.
  */
 import type { Transfer } from '../../transport/transfer.ts'
 
@@ -15,8 +16,8 @@ export class UploadProgress {
     try {
       return await work
     } finally {
-      // A browser may have repeated the upload on another connection. The entry then belongs to the
-      // repetition, and stays.
+      // A browser may have repeated the upload on another connection. The map then has the repeated
+      // upload under this key, and must keep it.
       if (this.#transfers.get(key) === upload) this.#transfers.delete(key)
     }
   }

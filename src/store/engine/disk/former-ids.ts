@@ -12,8 +12,9 @@ import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 
 /**
- * How many ids are remembered. If a tab sleeps through more changes of the id than this, it takes
- * the peer for another user's, and stops as it does after `forget`.
+ * How many ids are remembered. A tab that sleeps through more changes of the id than this does not
+ * find its id in the list. It then takes the peer for another user's, and stops as if
+ * `peer.forget()` had deleted the device's data.
  */
 const formerIdsMax = 8
 

@@ -5,8 +5,8 @@
  * A storage with `reclaimInBackground`, such as that of a folder, compacts by itself. For any other
  * storage, this class starts a compaction after many rows were dropped and a quiet period has
  * passed. It compacts one key range at a time, and pauses three times as long as the last range
- * took, so requests have the disk most of the time. An interrupted pass is made up after the next
- * drop.
+ * took, so requests have the disk most of the time. An interrupted compaction is not resumed. The
+ * next one, which further drops cause, begins at the first range again.
  */
 import { reclaimAfterRows, reclaimStretchRows } from '../../../dynamo/core/limits.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'

@@ -3,9 +3,9 @@
  * has all that a member knows of one key: the key's record, merged with its *graves*. A grave is
  * the small record that remains of a tombstone after garbage collection.
  *
- * Merging the two saves uploads. Say that a key was deleted, and Ada has collected its tombstone
- * while Ben still has it. Her grave and his tombstone give the same entry, so neither finds a
- * difference from the mailbox, and neither uploads anything.
+ * Because the graves are merged in, members upload less. Say that a key was deleted, and Ada has
+ * collected its tombstone while Ben still has it. Her grave and his tombstone give the same entry,
+ * so neither finds a difference from the mailbox, and neither uploads anything.
  *
  * A grave does not know its key, only the key's position on the ring. So that position, the
  * *place*, is what identifies an entry.
@@ -25,6 +25,7 @@ export interface Entry {
   readonly record: WholeRecord
   /** The record's hash, as a string (`toMapKey`). */
   readonly hash: string
+  /** The whole entry as bytes, from which `decodeEntry` makes it again. */
   readonly encoded: Uint8Array
 }
 

@@ -1,16 +1,20 @@
 /**
  * Computes the state of `peer.group()` at the running peer: which members are online, and whether
- * this device's writes have reached others. A page shows that where no server keeps the data.
+ * this device's writes have reached others. In a cluster without a server, a page shows this state
+ * so that its user knows whether her edits exist anywhere else.
  */
 import type { GroupState } from '../../api/group.ts'
 import { holdersOf } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /**
- * Returns the group's state as it is now. `isShared` needs two things. First, no write of this
- * device is unsent: none is under way, and none waits or was refused in the outbox. The caller sets
- * `isSaving` for a write whose call has not resolved yet, which counts as unsent too. Second, each
- * write that has reached this device's own replica has left the device, which `holdersOf` tracks.
+ * Returns the group's state as it is now. `isShared` is true if both of these hold:
+ *
+ * - No write of this device is unsent: none is under way, and the outbox has none that waits or was
+ *   refused. The caller sets `isSaving` for a write whose call has not resolved yet, which counts
+ *   as unsent too.
+ * - Another member has each write that was delivered (`areAllShared`). Delivery alone does not
+ *   prove that, because this device's own replica may be the only one that has stored the write.
  */
 export function groupOf({ run, outbox, sync, mailboxes }: Lifecycle, isSaving = false): GroupState {
   const { waiting, refused } = outbox.entries.at

@@ -1,8 +1,6 @@
 /**
  * The background maintenance of a member's replica: it deletes expired values, reclaims disk space,
- * and reports the replica's events. When the replica drops a copy that it no longer owns, `dropped`
- * may keep that copy in the cache, so that the app can still show it offline. A client has no
- * replica, and so runs none of this.
+ * and reports the replica's events. A client has no replica, and so runs none of this.
  */
 import { adoptEarlierWrites } from '../../engine/disk/earlier-releases/earlier-writes.ts'
 import { SpaceReclaimer } from '../../engine/disk/space-reclaimer.ts'
@@ -17,6 +15,10 @@ import { restoreCopy } from '../../engine/driver/foreign-copies.ts'
 import type { RestoreCopy } from '../../sync/requests/reads.ts'
 
 export class ReplicaUpkeep {
+  /**
+   * When the replica drops a copy that it no longer owns, this object may keep the copy in the
+   * cache, so that the app can still show it offline.
+   */
   readonly dropped: DroppedCopies
   readonly report: (event: ReplicaEvent) => void
   readonly #run: Omit<Run, 'seal'>
@@ -30,8 +32,9 @@ export class ReplicaUpkeep {
     this.#view = view
     this.dropped = new DroppedCopies(view, run)
     this.#expiry = new Expiry(run)
-    // Expiring a value means writing a delete, and a *passive* peer, which is read-only or frozen,
-    // writes nothing. Its reads hide the overdue values until a member's delete arrives.
+    // Expiring a value means writing a delete, and a *passive* peer writes nothing: it has a
+    // read-only link, or its storage is frozen while the data moves to a new link. Its reads hide
+    // the overdue values until a member's delete arrives.
     if (isPassive(run)) this.#expiry.stop()
     this.#reclaimer = new SpaceReclaimer(storage, clock, () => metrics.count('storage.reclaimed'))
     this.report = replicaReporter(run, {
@@ -46,8 +49,9 @@ export class ReplicaUpkeep {
   readonly restoreCopy: RestoreCopy = (key, cached) => restoreCopy(this.#run, key, cached)
 
   /**
-   * Takes up what an earlier run has left: values that wait for their expiry, and the offline
-   * writes that release 0.1.0 stored as hints, which move into the outbox. The outbox must be open.
+   * Takes up what an earlier run has left. The offline writes that release 0.1.0 stored as hints
+   * move into the outbox, which must be open. The deleting of expired values resumes if
+   * `hasExpiries` says that this storage has ever had a value with an expiry.
    */
   resume(outbox: Outbox, hasExpiries: boolean): void {
     // A write that cannot be moved stays a hint, and the next start tries again.

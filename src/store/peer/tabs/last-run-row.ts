@@ -1,9 +1,11 @@
 /**
  * Encodes the *startup cache*. A page draws before its engine has loaded, and until then it answers
- * calls such as `peer.status()` from what the previous page has saved (`last-run.ts`). The cache is
- * one row with the peer's state, changed to look as if the peer had no connection, because the next
- * page has none yet. Only the tab that runs the peer writes the row, so this file loads with the
- * engine.
+ * calls such as `peer.status()` from what the previous page has saved. The cache is one row with
+ * the peer's state, changed to look as if the peer had no connection, because the next page has
+ * none yet.
+ *
+ * `last-run.ts` reads the row at a page's start. Only the tab that runs the peer writes it, so the
+ * writing is in this separate file, which loads later, with the engine.
  */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { utf8 } from '../../support/text.ts'
@@ -12,6 +14,11 @@ import type { Run } from '../../engine/driver/run.ts'
 import type { LastRunRow } from './last-run.ts'
 import type { PeerStateCopy } from './route.ts'
 
+/**
+ * `runName` stands for the library's version and the options, and the next page uses the row only
+ * if its own are the same. `running` is the peer's present state, which the row stores as `mirror`.
+ * `seal` has the key that authenticates the contexts which reads give to the app.
+ */
 export function lastRunRow(
   runName: string,
   running: PeerStateCopy,

@@ -2,9 +2,12 @@
  * Requests persistent storage (`navigator.storage.persist()`), so that the browser does not evict
  * the peer's data when the disk gets full.
  *
- * Firefox shows its user a prompt for that. So the request waits until there is something to lose:
- * a write of this device, or data of which this device may come to have the last copy, because it
- * is a full replica or its cluster has no server.
+ * Firefox shows its user a prompt for that. So the request waits until there is something to lose.
+ * That is so in two cases:
+ *
+ * - This device has written something.
+ * - It stores keys, and is a full replica or in a cluster without a server. If the other devices go
+ *   away, its copies are then the last ones.
  *
  * A peer that runs in a worker cannot make the request. One of the pages then makes it in the
  * peer's place (`offered`).
@@ -42,6 +45,7 @@ export class Persistence {
     const run = this.#run()
     const { storage, protocol } = run
     if (this.#isNeeded || storage.persist === undefined || protocol.keys === 0) return
+    // Until the first exchange of members (`knowsMembers`), servers may exist that are not known.
     if (protocol.isFullReplica || (protocol.knowsMembers && !hasServers(run))) this.#needed()
   }
 
@@ -52,14 +56,16 @@ export class Persistence {
   }
 
   /**
-   * Each page calls this with a function that asks the browser. It waits until there is something
-   * to lose. Then only the first page that is still open asks.
+   * Each page offers to ask the browser in the worker's place, and `ask` does that in the page.
+   * `signal` aborts when the page goes away. All offers wait until there is something to lose, and
+   * then only the first one whose page is still open is used.
    */
   async offered(ask: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     await untilAborted([signal], () => this.#pageIsNeeded.promise)
     if (this.#isAsked || signal?.aborted === true) return
     this.#isAsked = true
     await ask().catch(() => undefined)
+    // In a worker, `storage.persist` asks nothing. It only reads what the page was granted.
     await this.#requestAndReport()
   }
 

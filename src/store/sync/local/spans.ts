@@ -45,10 +45,13 @@ export function pageSpan(range: CheckedRange, next: Uint8Array | undefined): Spa
 }
 
 /**
- * Returns the span from the start of a read's first page to the end of this page. A read of several
- * pages is complete only if this whole span is. It is not enough that each page is complete: if the
- * device had all of A to M on Monday and all of N to Z on Friday, it may lack an item B from
- * Wednesday, and show a state that the list never had.
+ * Returns the span from the start of a read's first page to the end of this page. `range.firstPage`
+ * has the bounds with which that read began.
+ *
+ * A read of several pages is complete only if the device has had this whole span at one time. It is
+ * not enough that each page is complete. Say that Ada's device loads A to M on Monday. On Wednesday
+ * Ben adds the item B, and then Y. On Friday her device loads N to Z. Each half was complete when
+ * it was loaded, but together they show Y without B, a state that the list never had.
  */
 export function readSpan(range: CheckedRange, next: Uint8Array | undefined): Span {
   return pageSpan({ ...range, ...range.firstPage }, next)

@@ -15,10 +15,12 @@ import { decodeEntry } from './entry-row.ts'
 
 /**
  * Loads the overlay. It includes acknowledged writes, because a page may have ended before it
- * stored them in the cache. But it hides one that was acknowledged half of `tombstoneGraceMs` ago
- * or earlier. Ben may have deleted Ada's old value since, and his tombstone may have been
- * garbage-collected. Nothing would then supersede her write, and she would see the deleted value
- * again.
+ * stored them in the cache.
+ *
+ * But it hides an old acknowledged write. Say that Ada writes a task, and Ben later deletes it.
+ * After `tombstoneGraceMs` his tombstone may be garbage-collected. Nothing would then supersede her
+ * write, and she would see the deleted task again. So a write is hidden well before that can
+ * happen: half of `tombstoneGraceMs` after its acknowledgement.
  */
 export async function storedOverlay(
   rows: Pick<Storage, 'scan'>,
@@ -35,7 +37,10 @@ export async function storedOverlay(
   return entries
 }
 
-/** True if an entry waits for a server, or was refused for one of these reasons. */
+/**
+ * True if an entry waits for a server, or was refused for one of the reasons in `refused`. A `held`
+ * entry still waits for a server, because only peers that are not durable have acknowledged it.
+ */
 export async function hasUnsentEntries(
   rows: Pick<Storage, 'scan'>,
   refused: readonly RefusalReason[] = []

@@ -42,9 +42,12 @@ export function putResult(outcome: PutOutcome, context: SealedContext): PutResul
 }
 
 /**
- * The error of a get that missed its quorum. With an explicit quorum, `details` has the partial
- * result; otherwise nothing is known of the key. If a key has more values than a read returns, or
- * than arrived in time, `details` has the first ones.
+ * The error of a get that has failed. `partial` is what the get has collected, and the error's
+ * `details` have its values and its context. If the key has more values than a read returns, or
+ * than arrived in time, those are the first values.
+ *
+ * The exception is `ERR_NOT_KNOWN_YET`, for a missed quorum that was not explicit. This peer then
+ * knows nothing of the key, so the error has no values.
  */
 export function getError(
   outcome: GetOutcome,
@@ -149,7 +152,10 @@ const tooBusy =
   'The peers that store this key are overloaded: they have too much to do at the moment, or this client is past ' +
   'the limits of its ticket. Try again in a few seconds, and not more often than before.'
 
-/** The error for each status of a failed put. An empty message stands for `quorumMessage`. */
+/**
+ * The error for each status of a failed put. Where the message is empty, `quorumMessage` builds one
+ * from the put's outcome.
+ */
 export const PUT_ERRORS: {
   readonly [Status in Exclude<PutOutcome['status'], 'ok'>]: readonly [
     code: ErrorCode,
@@ -204,7 +210,11 @@ export const PUT_ERRORS: {
   ]
 }
 
-/** The error of a put that was not acknowledged. */
+/**
+ * The error of a put that was not acknowledged. `extra` is added to its `details`, such as the
+ * values that the caller must merge. `isLeaving` says that this peer is leaving the cluster, which
+ * changes the advice for a missed quorum.
+ */
 export function putError(
   outcome: PutOutcome,
   extra: Readonly<Record<string, unknown>> = {},
