@@ -1,9 +1,11 @@
 /**
  * Restarts a server's process with a smaller heap. Node.js lets the heap's young generation grow to
  * 64 MB, which a server then keeps for good. With 16 MB, which is two semi-spaces of 8 MB, a server
- * needs hardly more CPU time. V8 takes that size only at its start, so `dynamesh start` replaces
- * its own process with one that has the flag. The process id, the standard streams and the
- * environment stay. A relay with mailboxes does the same.
+ * needs hardly more CPU time.
+ *
+ * V8 takes that size only at its start. So `dynamesh start` and `dynamesh relay --mailboxes`
+ * replace their own process with one that has the flag. The process id, the standard streams and
+ * the environment stay.
  */
 import { fstatSync, type Stats } from 'node:fs'
 import process from 'node:process'
@@ -51,8 +53,8 @@ function hasInheritedDescriptor(): boolean {
 }
 
 /**
- * The descriptors that a restart would close. Node.js marks those up to 15 as close-on-exec, and
- * the further ones up to the first gap.
+ * The descriptors that a restart would close, because Node.js marks them as close-on-exec. It marks
+ * all up to number 15, and then goes on counting until it meets a number that is not open.
  */
 function* descriptorsToBeClosed(): Iterable<Stats> {
   for (let descriptor = 3; ; descriptor++)

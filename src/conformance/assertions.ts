@@ -8,7 +8,7 @@ export function expectTrue(condition: boolean, what: string): asserts condition 
   if (!condition) throw new Error(`Expected ${what}.`)
 }
 
-/** Throws unless both values have the same text form. */
+/** Throws unless both values give the same JSON text. */
 export function expectSame(actual: unknown, expected: unknown, what: string): void {
   const actualText = JSON.stringify(actual) ?? 'undefined'
   const expectedText = JSON.stringify(expected) ?? 'undefined'

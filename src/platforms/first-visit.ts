@@ -21,6 +21,8 @@ export function beginFirstVisit(tab: Tab): FirstVisit {
     peerIdOf: peerIdOfSeed,
     openMailbox: async () => {
       const secret = secrets[0] as string
+      // A mailbox's id is the public key that verifies its segments. A viewer's read-only secret
+      // contains that id. Any other member derives the key from the group's secret.
       const [publicKey, cipher] = await Promise.all([
         isReadOnly
           ? (fromHex(mailboxIdIn(secret)) as Uint8Array)
@@ -38,8 +40,9 @@ export function beginFirstVisit(tab: Tab): FirstVisit {
 }
 
 /**
- * While the page waits for the engine, its edits are only in memory. So the browser is told to ask
- * the user before she reloads or closes the page.
+ * Until the tab first reaches the engine (`isEarly`), its edits are only in memory, and its sync
+ * state is `'saving'`. Closing or reloading the page would lose those edits, so the browser is told
+ * to ask the user first.
  */
 function warnOfWaitingEdits(tab: Tab): void {
   const warn = (event: Event): void => event.preventDefault()

@@ -8,14 +8,16 @@ import type { PeerId } from '../../dynamo/core/identifiers.ts'
 /** What precedes an Ed25519 seed in PKCS #8 (RFC 8410). */
 const pkcs8Prefix = '302e020100300506032b657004220420'
 /**
- * A peer id is the base58 text of a zero byte, these bytes, and the public key. Together they are
- * an identity multihash of libp2p's `PublicKey`. Base58 writes the zero byte as a leading `1`.
+ * A libp2p peer id is the base58 text of a zero byte, these bytes, and the public key. The zero
+ * byte says that the key is embedded unhashed (an *identity multihash*). These bytes are the length
+ * and the protobuf header of libp2p's `PublicKey`. Base58 writes the zero byte as a leading `1`.
  */
 const peerIdPrefix = '2408011220'
 const base58Digits = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
 
 export async function importSeed(seed: Uint8Array): Promise<CryptoKey> {
   const pkcs8 = concatBytes(fromHex(pkcs8Prefix) as Uint8Array, seed)
+  // `true` makes the key extractable, so that `publicKeyOfSeed` can export its public half.
   return crypto.subtle.importKey('pkcs8', pkcs8.slice(), 'Ed25519', true, ['sign'])
 }
 

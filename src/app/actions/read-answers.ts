@@ -18,7 +18,9 @@ export async function readAnswers(
   const wanted = new Set(ids)
   const found = new Map<string, RangeEntry>()
   for (let remaining = ids.toSorted(); remaining.length > 0;) {
+    // Twice the number of wanted answers leaves room for some others between them.
     const limit = Math.min(2 * remaining.length, rangeLimitMax)
+    // The upper bound is exclusive, so the `:` makes the range include the last id.
     const bounds = { from: remaining[0], to: `${remaining.at(-1)}:`, limit }
     const options = { ...majorityOf(peer).read, ...bounds, signal }
     const { entries, next } = await peer.range(answersList(sender), options)

@@ -26,8 +26,8 @@ export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions)
 
 /**
  * Names new files `USER/GROUP/RANDOM`. Here a *group* is a unit of access to files, such as a
- * team's list. The outer function checks the group's name at once. The inner one chooses the random
- * part, and is called when the file is stored.
+ * team's list. A name is made in two steps. The `PathOf` takes the group, and checks its name at
+ * once. It returns a function that chooses the random part, and is called when the file is stored.
  */
 const randomPaths =
   (user: string): PathOf =>

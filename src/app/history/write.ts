@@ -1,11 +1,13 @@
 /**
- * Writes the history record of a change that has gone through the queue of change events.
- * `../jobs/changes.ts` calls it. A *history record* says who has changed which fields of an entry
- * (`record.ts`). Normally `recorder.ts` puts it into the same commit as the write. A change is
- * queued if that was not possible, or if a server of 0.6.0 has taken the write.
+ * Writes a *history record*, which says who has changed which fields of an entry (`record.ts`).
  *
- * The queue may deliver a change twice, so this is idempotent: it first reads the entry's nearby
- * records, and does nothing if one of them includes the change.
+ * Normally the server that coordinates a write stores the history record in the same commit
+ * (`recorder.ts`). But that code cannot wait for a read, which it may need in order to extend an
+ * earlier record. It then leaves the change in a queue, as a server of release 0.6.0 always does. A
+ * back end takes the change from that queue (`../jobs/changes.ts`), and calls this file.
+ *
+ * The queue may deliver a change twice, so `writeRecord` is idempotent. It first reads the entry's
+ * records up to the time of the change, and does nothing if one of them includes the change.
  */
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { recordIdOf, recordOf, type RecordedChange } from './record.ts'
@@ -49,11 +51,13 @@ export async function writeRecord(
 }
 
 /**
- * True if the `stored` record already covers the change of `next`. A record's `source` names the
- * device and the server of its change, and `last[0]` is the sort key of its last change. One record
- * may cover a burst of keystrokes (`typing.ts`), so it includes all changes of its source up to
- * that one. A record of another source covers the change only if it describes the very same write
- * (`isDuplicate`).
+ * True if the `stored` record already covers the change that `next` describes.
+ *
+ * A record's `source` names the device that made the change, together with the server that took it.
+ * A burst of keystrokes from one source shares one record (`typing.ts`), and `last[0]` is the sort
+ * key of the burst's last change. So a record of the same source covers `next` if it ends no
+ * earlier than `next`. A record of another source covers `next` only if both describe the very same
+ * write (`isDuplicate`).
  */
 function includes(stored: HistoryRecord, next: HistoryRecord): boolean {
   return stored.source === next.source ? stored.last[0] >= next.last[0] : isDuplicate(stored, next)

@@ -17,6 +17,7 @@ export function answering<Extra>(
 ): HttpHandler<Extra> {
   return async (request, extra) => {
     const response = await answer(request, extra).catch((thrown: unknown) => {
+      // `false` is `mayHaveWritten`: an unexpected error is reported with the outcome `'none'`.
       const { status, headers, error } = failureOf(thrown, false)
       if (status === 500) report(settings, thrown)
       return Response.json({ error }, { status, headers })

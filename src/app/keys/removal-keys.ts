@@ -1,20 +1,21 @@
 /**
- * The priority markers that a writer puts into an id or a value. They identify a *removal*: a write
- * that revokes a right, or leads to free space. A server whose disk is full still stores such a
- * write (`app/policy/write-priority.ts`).
+ * The markers that tell a server with a nearly full disk which writes it should still store
+ * (`app/policy/write-priority.ts`). That server sees only a write's key and value, so the writer
+ * puts the marker into an id or into the value. Most markers identify a *removal*: a write that
+ * revokes a right, or begins a deletion that will free space.
  */
 import { teamsActionName } from './action-keys.ts'
 
 /**
  * Marks a removal in the id of an intent record or of an action. An *intent record* is the note
- * that is stored before a change of several keys. The marker spells "delete" in hex digits, because
- * that part of an id may have only those.
+ * that is stored before a change of several keys. In an action's id, the marker replaces a dash and
+ * six random hex digits. So it spells "delete" in hex digits, and the id keeps its format.
  */
 export const removalMark = '-de1e7e'
 
 /**
  * Ends each value that is written to remove an account or a login. It is whitespace, so the value
- * stays valid JSON, and no JSON of a user ends so.
+ * stays valid JSON. Serialising a user's data never yields such an ending.
  */
 export const accountRemovalMark = '\n\t\r \n\t\r '
 /**
@@ -25,7 +26,10 @@ export const accountRemovalMark = '\n\t\r \n\t\r '
  */
 export const signUpMark = 'sign-up/'
 
-/** True for an action that changes a team, and adds no member, invitation or name to it. */
+/**
+ * True for an action that changes a team, and adds no member, invitation or name to it. Each
+ * `set-role` counts, whether it lowers the role or raises it.
+ */
 export function isRemoval(name: string, input: unknown): boolean {
   const { type = '' } = Object(input) as { readonly type?: string }
   return name === teamsActionName && ['remove', 'set-role', 'withdraw', 'delete'].includes(type)

@@ -13,8 +13,9 @@ import type { WriteProblem } from './types.ts'
 
 export function stateOfDevice(peer: Peer): Live<SyncState> {
   const writes = peer.sync()
-  // When the file queue is closed, it is taken out of the peer's parts, but what it has not sent is
-  // still unsent. So the parts that exist at this call go on counting after they have left.
+  // Say that the app closes the file queue while an upload is waiting. The queue then leaves
+  // `peer.parts()`, but the indicator must not turn to "saved". So the parts that exist now are
+  // remembered in `first`, and count even after they are closed.
   const first = peer.parts().snapshot()
   return following([writes, changesOfParts(peer)], () => {
     const parts = [...first, ...peer.parts().snapshot()]
@@ -23,6 +24,8 @@ export function stateOfDevice(peer: Peer): Live<SyncState> {
 }
 
 export function problemsOfDevice(peer: Peer): Live<readonly Problem[]> {
+  // `ofWrites` gives each refused write the same problem object every time. So an unchanged list
+  // can be recognised, and is returned as the same array, `last`.
   const ofWrites = new WeakMap<RefusedWrite, WriteProblem>()
   const problemOf = (write: RefusedWrite): WriteProblem => {
     const problem = ofWrites.get(write) ?? writeProblem(write)

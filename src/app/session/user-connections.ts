@@ -1,6 +1,7 @@
 /**
- * Limits the open connections of each user, so that a few accounts cannot take all of a server's.
- * The user is read from the *grants* (permissions) in a client's *ticket* (its access token).
+ * Limits the open connections of each user, so that a few accounts cannot use up all the
+ * connections that a server allows. The user is read from the *grants* (permissions) in a client's
+ * *ticket* (its access token).
  */
 import { hooksOf } from '../../store/extension/hooks.ts'
 import type { TicketTerms } from '../../dynamo/core/members/ticket.ts'
@@ -9,8 +10,8 @@ import { textOf } from '../../store/support/text.ts'
 import type { Peer } from '../../store/api/peer.ts'
 
 /**
- * Caches the user of each ticket. Each admission asks about all connected clients, and a ticket may
- * have a thousand grants.
+ * Caches the user of each ticket. Whenever a client connects, the server looks up the user of every
+ * connected client in order to count, and each ticket may have a thousand grants to search.
  */
 const users = new WeakMap<TicketTerms, string | undefined>()
 

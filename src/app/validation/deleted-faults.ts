@@ -1,11 +1,12 @@
 /**
- * Remembers the entries that clients have deleted although they broke their schema. Ada deletes a
- * task whose title is longer than today's schema allows, and clicks "Undo". A write may keep a
- * fault that the entry had, so her put is allowed. But the server has only a tombstone by then, and
- * needs this memory to see that the fault is an old one.
+ * Remembers invalid entries that clients have deleted, so that such a delete can be undone.
  *
- * A *fault* is a way in which a value breaks the schema. The server's validator (`server-check.ts`)
- * keeps one of these caches, in memory.
+ * A *fault* is a way in which a value breaks its schema. The server lets a write keep a fault that
+ * the entry already had, but not add one. Say that Ada deletes a task whose title is longer than
+ * today's schema allows, and clicks "Undo". Her put only brings an old fault back, so it should be
+ * allowed. But the server has only a tombstone by then, and would take the fault for a new one.
+ *
+ * So the server's validator (`server-check.ts`) keeps the deleted values in this cache, in memory.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'

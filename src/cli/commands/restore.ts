@@ -1,9 +1,12 @@
 /**
- * `dynamesh restore`: brings a backup back, in one of three ways. A server's backup file is merged
- * into the cluster of a running peer. An app's archive is unpacked into an empty folder. And
- * without a file, a *restore point*, which is a point in time of the continuous backup, is
- * restored. A backup is *stale* if it is so old that it could bring back values that were deleted
- * since.
+ * `dynamesh restore`: brings a backup back, in one of three ways.
+ *
+ * - A server's backup file is merged into the cluster of a running peer.
+ * - An app's archive is unpacked into an empty folder.
+ * - Without a file, the continuous backup is restored as of some point in time, a *restore point*.
+ *
+ * A backup is *stale* if it is so old that it could bring back values that were deleted since.
+ * `--stale` says what to do with such a backup.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { counted } from '../../dynamo/core/text/counted.ts'
@@ -99,7 +102,8 @@ export const restoreCommand: Command = {
       .catch(rethrowWithFlagNames)
       .finally(() => terminal.redraw(''))
 
-    // With `--stale skip`, only the undelivered writes of a stale backup were taken.
+    // With `--stale skip`, a stale backup's stored copies were left out. Only the writes that its
+    // peer had not yet delivered to their owners were merged, so only those are counted.
     const onlyUnsent = stale === 'skip' && merged.skipped > 0
     const keptOut = await countSuperseded(access, file, onlyUnsent, terminal)
     const result = { ...summary, ...merged, keptOut: keptOut ?? null }

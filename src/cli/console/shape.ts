@@ -1,12 +1,11 @@
 /**
  * Describes the CRDT type of an entry as a `Shape`, from which the *console*, the web page of
  * `dynamesh browse`, builds a form. A `DataType` does not say which kind it is, so the kind is
- * inferred from its members (duck typing):
+ * inferred from its members (duck typing). The first rule that matches counts:
  *
  * - A record, which is an object with fixed fields, has `fallbackOf`.
- * - A map has `typeOf`, but no `fallbackOf`.
- * - Any other type with `leafFits`, such as `multiValue`, wraps another type, and is edited as
- *   JSON.
+ * - A map has `typeOf`.
+ * - A wrapper of another type, such as `multiValue`, has `leafFits`. It is edited as JSON.
  * - A set and a counter have `needsDots`.
  * - Each remaining type is told by its blank value, which is what it reads from an empty state.
  */
@@ -14,7 +13,7 @@ import type { DataType } from '../../store/api/data-types.ts'
 import { emptyNode } from '../../store/crdt/dot-store.ts'
 import type { Shape } from './questions.ts'
 
-/** A collection with a codec has no type, and is edited as JSON. */
+/** `type` is `undefined` for a collection that has a codec instead. That is edited as JSON. */
 export function shapeOf(type: DataType<unknown> | undefined): Shape {
   if (type === undefined) return { kind: 'json', blank: {} }
   const blank = type.read(emptyNode)

@@ -13,6 +13,7 @@ import { reasonOf } from '../../store/support/text.ts'
 
 export interface CopyDependencies {
   readonly store: Store
+  /** True if the app has erased this user, as `dynamesh erase` does. */
   readonly isErased: (user: string) => Promise<boolean>
   readonly onProgress: (rows: number) => void
 }
@@ -99,9 +100,10 @@ async function copyRow(
 }
 
 /**
- * Deletes the copied accounts of erased users. Say that an operator copies the accounts while the
- * app still uses the SQLite file, and then erases Ben. That deletes his account only from the file.
- * So the next copy must delete it from the store.
+ * Deletes the copied accounts of erased users. Say that an operator copies the accounts, but the
+ * app goes on using the SQLite file for a while. Ben is erased in that time. The app deletes his
+ * account from the file, and knows nothing of the copy in the store. So the next import must delete
+ * that copy.
  */
 async function removeErased({ store, isErased }: CopyDependencies, tables: Tables): Promise<void> {
   for await (const { itemText = '' } of itemsOf(store, copiedList(store), userTable)) {

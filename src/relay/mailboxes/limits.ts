@@ -6,15 +6,16 @@
 /** How much a relay keeps in mailboxes, and for how long. Past a quota, a mailbox cannot grow. */
 export interface MailboxLimits {
   /**
-   * Bytes in one mailbox. A full mailbox can still be read, and takes each append that does not
-   * grow it.
+   * The most bytes in one mailbox. A full mailbox can still be read, and still takes an append that
+   * leaves it no larger than before.
    * @default 64 MiB
    */
   readonly mailboxBytesMax: number
   /**
-   * Bytes in all mailboxes. Here and for an address, a segment counts as 4 KiB more than it has. In
-   * a Worker, a mailbox also counts with its reserved headroom: up to 128 KiB, or a quarter of its
-   * size.
+   * The most bytes in all mailboxes together. For this limit and for `addressStoredBytesMax`, each
+   * segment counts as its size plus 4 KiB. In a Cloudflare Worker, a mailbox also reserves space
+   * for its next appends, which counts too. That is at most 128 KiB or a quarter of the mailbox's
+   * size, whichever is more.
    * @default 4 GiB, and 3 GiB in a Worker
    */
   readonly storedBytesMax: number
@@ -30,9 +31,10 @@ export interface MailboxLimits {
   /** Mailboxes of one address. @default 256 */
   readonly addressMailboxesMax: number
   /**
-   * A mailbox is deleted when nobody has read or written it for more days. Each change of the
-   * relay's date counts as one day, so a wrong clock or a long outage ages a mailbox by only a day
-   * or two. A Worker counts calendar days.
+   * A mailbox is deleted when nobody has read or written it for more than this many days. On
+   * Node.js, the relay counts one day whenever it sees its date change, however far the date has
+   * moved. So a wrong clock or a long outage ages a mailbox by only a day or two. A Cloudflare
+   * Worker counts calendar days.
    * @default 180
    */
   readonly idleDaysMax: number

@@ -1,11 +1,12 @@
 /**
  * Checks that messages stay small, however large their records are. A large record travels in
- * *parts*, each with at most `partBytesMax` bytes of values, unless it has a single value.
+ * *parts*. The values in one part may have at most `partBytesMax` bytes together. Only a part with
+ * a single value may be larger.
  */
 import { bytesAtHand, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 
-/** What is wrong with a message that has more values of one record than a part may have. */
+/** Describes the violation if the message carries too large a part, or returns `undefined`. */
 export function oversized(message: Message, partBytesMax: number): string | undefined {
   const most = Math.max(...recordsOf(message).map(bytesIn), 0)
   return most <= partBytesMax

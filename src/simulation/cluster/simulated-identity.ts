@@ -1,7 +1,7 @@
 /**
  * Peers with names instead of key pairs. A signature is a hash over the signer's name and the
- * bytes: cheap, deterministic, and enough to tell a record that was altered. Nobody in a simulation
- * forges.
+ * bytes. That is cheap and deterministic, and detects an altered record. Anybody could forge such a
+ * signature, but no simulated peer tries to.
  */
 import { concatBytes, equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'

@@ -10,7 +10,10 @@ export interface SimulationTotals {
   readonly events: number
   readonly messages: number
   readonly virtualMs: number
-  /** How many values were shown beside a newer one because their request was coordinated twice. */
+  /**
+   * How often a read showed an overwritten value beside its successor. That is allowed if the value
+   * was written twice, by two coordinators that each got the same request.
+   */
   readonly repeatedShown: number
   /** How often each kind of fault happened; kinds that never did are here with 0. */
   readonly faults: Readonly<Record<string, number>>
@@ -19,8 +22,8 @@ export interface SimulationTotals {
 }
 
 /**
- * The prefix of the names in `outcomes` that count *excuses*: known anomalies, which take two
- * faults together, and which a check tolerates.
+ * The prefix of the names in `outcomes` that count *excuses*. An excuse is a known anomaly that the
+ * checks tolerate. Each occurs only when two injected faults coincide.
  */
 export const excusedPrefix = 'excused: '
 

@@ -11,6 +11,7 @@ export interface AppSummary {
   readonly copies: number | undefined
   /** The number of saved files: the uploads, the key and the app's own files. */
   readonly files: number
+  /** True if the backup contains the app's signing key. */
   readonly hasKey: boolean
 }
 

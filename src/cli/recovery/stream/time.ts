@@ -23,8 +23,9 @@ export const restorePointFlags: Flags = {
 }
 
 /**
- * True if the command is to read a restore point, and false if it is to read a file. With neither a
- * file nor `--at`, `--check` (`isCheck`) takes the latest restore point, and all else is an error.
+ * True if the command is to read a restore point, and false if it is to read a file. A command with
+ * neither a file nor `--at` is a usage error, unless it has `--check` (`isCheck`). That checks the
+ * latest restore point.
  */
 export function namesRestorePoint(
   invocation: Invocation,
@@ -68,6 +69,7 @@ export function timeIn(given: string, nowMs: number): number | undefined {
   // JavaScript takes February 30 for a day in March.
   if (Number.isNaN(atMs) || !new Date(day).toISOString().startsWith(day))
     throw usageError("--at must be now, or a time such as '10 minutes ago' or 2027-03-01T14:30Z.")
+  // A time up to one minute in the future is tolerated.
   if (atMs <= nowMs + 60_000) return atMs
   throw usageError(
     `--at is in the future: it is ${new Date(nowMs).toISOString()}. Check the time zone.`

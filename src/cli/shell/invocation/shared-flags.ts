@@ -114,7 +114,7 @@ export const readFlags: Flags = {
   ...timeoutFlag
 }
 
-/** Flags of a write, which reads first. */
+/** Flags of a write. They include `readFlags`, because a write may read the key first. */
 export const writeFlags: Flags = {
   w: {
     kind: 'integer',

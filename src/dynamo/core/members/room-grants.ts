@@ -22,6 +22,8 @@ import {
  * `hall` also sees who is in the room `hall`.
  */
 export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
+  // A client publishes only its own state in a room. So any write grant is enough, even one that is
+  // limited to the holder's own entries (`grantsAdding`).
   const isCovered = right === 'read' ? grantsKey(grants, right, room) : grantsAdding(grants, room)
   return isCovered || grantsRoomKey(grants, right, roomKey(room))
 }
@@ -33,6 +35,7 @@ export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Ar
  * the grant for `hall` opens that room too.
  */
 function grantsRoomKey(grants: readonly Grant[], right: Right, key: Uint8Array): boolean {
+  // Each grant that gets here has a prefix that `key` begins with, so lengths tell the cases apart.
   const opens = ({ prefix }: Grant): boolean => {
     const isThisRoom = prefix.length === key.length
     const isAllRooms = prefix.length === allRooms.length

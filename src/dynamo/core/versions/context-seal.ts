@@ -1,7 +1,8 @@
 /**
  * Encodes a context as a token and authenticates it with an HMAC, which is called *sealing* it. A
- * caller gets such a token from a `get`, and passes it to its next `put`. The HMAC keeps it from
- * altering the vector clock inside, which could erase values that it has never read.
+ * caller gets such a token from a `get`, and passes it to its next `put`. Without the HMAC, the
+ * caller could alter the vector clock inside, and its put could erase values that it has never
+ * read.
  *
  * `context-token.ts` describes the format, and opens tokens again. Sealing is a file of its own
  * because a page needs it for its first reads, before the engine has loaded.
@@ -26,7 +27,7 @@ export interface ContextSeal {
   readonly tag: number
   readonly key: Uint8Array
   readonly mac: (bytes: Uint8Array) => Uint8Array
-  /** Other seals that are accepted during a secret rotation. @default none */
+  /** While one secret replaces another, tokens with these seals are accepted too. @default none */
   readonly others?: readonly ContextSeal[]
 }
 

@@ -1,13 +1,15 @@
 /**
- * LZ77 compression: packed bytes have references to earlier bytes in place of repeats (Ziv and
- * Lempel 1977). It is used for the pages of a list's change feed. The items of a list repeat each
- * other's field names, actors and request ids, and removing those repeats gains nearly all that
- * compression could. The platforms' own compression is not used because it is asynchronous, and
- * protocol code must be synchronous.
+ * Unpacks the pages of a list's change feed, which `page-packer.ts` compresses with LZ77 (Ziv and
+ * Lempel 1977). LZ77 replaces each *repeat*, a run of bytes that has occurred before, by a
+ * reference to the earlier occurrence. All other bytes are *literal*, and are kept as they are.
+ *
+ * The items of a list repeat each other's field names, actors and request ids, and removing those
+ * repeats gains nearly all that compression could. The platforms' own compression is not used
+ * because it is asynchronous, and protocol code must be synchronous.
  *
  * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the
- * literal bytes before it, its length, and how far back it begins), and then all literal bytes.
- * `page-packer.ts` makes them.
+ * number of literal bytes before it, its length, and how far back its earlier occurrence begins),
+ * and then all literal bytes.
  */
 import { Reader } from '../../core/bytes/codec.ts'
 import { need } from '../wire/fields.ts'

@@ -20,10 +20,13 @@ export function sharedPartitions(routing: Routing, peer: PeerId): readonly numbe
  * Returns the owners to which this peer must deliver its copies of a partition. Normally those are
  * all of them.
  *
- * A peer that is leaving does not wait for unreachable tabs, which may never return, as long as a
- * durable owner is reachable. Say that Ada leaves, and the owners are the server Ben and Cy's
- * closed tab. She gives everything to Ben, who passes it on if Cy returns. With full replication
- * any reachable owner can take Ben's part.
+ * The exception is a peer that is leaving. It should not wait for unreachable tabs, which may never
+ * return. Say that Ada's peer leaves, and the owners are Ben's server and Cy's closed tab. Her peer
+ * gives everything to the server, which passes it on if Cy returns.
+ *
+ * So unreachable tabs are left out if a reachable owner can pass the copies on. That owner must be
+ * a server, except under full replication, where a tab will do. If there is no such owner, the
+ * leaving peer waits for all owners.
  */
 export function ownersOwed(routing: Routing, partition: number): readonly PeerId[] {
   const owners = routing.ring().owners(partition)

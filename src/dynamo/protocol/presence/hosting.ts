@@ -1,7 +1,8 @@
 /**
  * Holds the presence channels (*rooms*) that this member hosts. A room tells who is online, and
- * lives only in its host's memory. This class creates a room at its first visit, and routes the
- * `visit` messages of their participants (*visitors*) to `hosted-room.ts`.
+ * lives only in its host's memory. A peer that takes part in a room is a *visitor*, and sends
+ * `visit` messages to the host. This class creates a room at the first such message, and passes
+ * each message on to its room (`hosted-room.ts`).
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
@@ -25,8 +26,9 @@ export class Hosting extends Machine<HostedDependencies> {
   }
 
   /**
-   * Handles a `visit`. A member hosts any room that it is asked for, because the visitor's ring may
-   * be newer, or it may reach no owner.
+   * Handles a `visit`. A visitor normally picks an owner of the room's partition as its host. But a
+   * member also hosts a room that it does not own, because the visitor may know a newer ring, or
+   * may be unable to reach any owner.
    */
   visit(from: PeerId, visit: MessageOf<'visit'>): void {
     const name = toMapKey(visit.room)

@@ -45,8 +45,9 @@ export class SupersededWrites {
   }
 
   /**
-   * Keeps a request from being evicted by ordinary writes. Its write may be superseded already, or
-   * only later: then `remember` fills the pin in. Returns false if the request was pinned before.
+   * Keeps a request from being evicted by ordinary writes. If the request's write is not superseded
+   * yet, the pin starts out empty, and `remember` fills it in once that happens. Returns false if
+   * the request was pinned before.
    */
   pin(key: Uint8Array, request: RequestId): boolean {
     const name = nameOf(key, request)

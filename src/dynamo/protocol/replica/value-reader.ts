@@ -37,10 +37,13 @@ export class ValueReader extends Machine<{
   }
 
   /**
-   * Call when the row of a value is gone or damaged. If the key's record still refers to that row,
-   * the write is removed from the record's siblings and from its context. A context that still
-   * covered it would make another owner's copy look superseded, and the value could never come
-   * back. If the record does not refer to the row, the row is only deleted.
+   * Call when the row with the value of the write `dot` is gone or damaged.
+   *
+   * If the key's record still refers to that row, the record forgets that write: `dot` is removed
+   * from its siblings, and from its context too. If the context still covered `dot`, another
+   * owner's intact copy would look superseded, and the value could never come back.
+   *
+   * If the record does not refer to the row, the row is only deleted.
    */
   lose({ key, dot }: { readonly key: Uint8Array; readonly dot: Dot }): Task<boolean> {
     return this.dependencies.replica.update(key, row => {
@@ -60,8 +63,9 @@ export class ValueReader extends Machine<{
     const rows = isAtHand(sibling) ? undefined : yield* this.io.read([valueKey(key, sibling.dot)])
     const value = rows?.[0]
     if (rows !== undefined && value === undefined) spawn(this.lose({ key, dot: sibling.dot }))
-    // The size differs if the row has meanwhile been replaced by another value with the same dot
-    // (version id). That is not the value that was asked for, so the sibling stays unloaded.
+    // A faulty member can send two values under one dot, and one may have replaced the other since
+    // the caller read the record. A value of another size is not the one that was asked for, so the
+    // sibling stays unloaded.
     return value?.length === sibling.value?.length ? { ...sibling, value } : sibling
   }
 }

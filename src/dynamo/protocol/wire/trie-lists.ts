@@ -3,9 +3,11 @@
  * (`../partition/comparison.ts`), in the messages `compare` and `compared` of `messages.ts`.
  *
  * Each peer keeps a Merkle trie over the ring positions of its keys. A node of the trie is named by
- * a *prefix*, the leading bits that all positions below it share. The asking peer sends prefixes
- * with its hash for each, which this file packs. The other answers with hashes (*digests*) or with
- * single keys (*entries*), which `trie-answers.ts` packs. All numbers are big-endian.
+ * a *prefix*, the leading bits that all positions below it share. The asking peer sends prefixes,
+ * each with its Merkle hash (`sum`) of that node. This file packs those.
+ *
+ * The other peer answers with hashes of nodes (*digests*), or with *entries*, each of which stands
+ * for one key. `trie-answers.ts` packs the answers. All numbers are big-endian.
  */
 import { comparedPrefixesMax } from '../../core/limits.ts'
 import type { MerkleHash } from '../../core/merkle/trie-sum.ts'

@@ -8,9 +8,9 @@ import { realEnvironment } from '../../../store/support/environment.ts'
 import { pause } from '../../../store/support/pause.ts'
 
 /**
- * A group with several relays has several mailboxes, and the wait is for all of them. It must poll,
- * because only `status()` shows each mailbox, and `status()` has no change event. The live value
- * `peer.group()` shows just the best of the mailboxes' states.
+ * A group with several relays has several mailboxes, and the wait is for all of them. The live
+ * value `peer.group()` has only one state for them all, that of the mailbox which is doing best.
+ * Only `status()` shows each mailbox. It has no change event, so it is polled.
  */
 const pollMs = 50
 
@@ -22,8 +22,9 @@ export async function untilSettled(peer: Peer, timeoutMs: number): Promise<void>
 }
 
 function isSettled(peer: Peer): boolean {
-  // `isShared` says that this device's edits have reached another member or a mailbox, and
-  // `isInMailbox` that they have reached a mailbox.
+  // `isKnown` is false until the peer has first reported its state. `isShared` says that this
+  // device's edits have reached another member or a mailbox, and `isInMailbox` that they have
+  // reached a mailbox.
   const { isKnown, mailbox, isInMailbox, isShared } = peer.group({ progress: true }).snapshot()
   const { mailboxes } = peer.status()
   if (!isKnown) return false

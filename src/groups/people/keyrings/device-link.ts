@@ -1,7 +1,9 @@
 /**
  * Writes and reads *device links*. Ada opens such a link on her laptop in order to get the groups
- * of her phone. The link has the key of her *keyring*, the encrypted document at the relays that
- * lists those groups (`keyring.ts`). Its form is `#keyring=SEED&relay=URL&check=CHECKSUM`.
+ * of her phone. Her *keyring* is an encrypted document at the relays that lists those groups
+ * (`keyring.ts`).
+ *
+ * The link's form is `#keyring=SEED&relay=URL&check=CHECKSUM`. `SEED` is the keyring's private key.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

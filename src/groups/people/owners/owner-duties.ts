@@ -1,10 +1,13 @@
 /**
- * Runs the work that only an owner can do, and that waits until some owner is online. Only a group
- * with roles has such work. There are two *duties*, which run whenever an owner's device starts the
- * group's peer:
+ * Runs the work that only an owner of a group can do, and that waits until some owner is online.
+ * Only a group with roles has such work.
+ *
+ * The *roster* is the owners' signed list of the group's people. An owner changes it by committing
+ * a new roster, which comes with a new invite link for the group. There are two *duties*, which run
+ * whenever an owner's device starts the group's peer:
  *
  * - replacing the keys that an owner who has stepped down still knows,
- * - adding invited guests to the *roster*, the owners' signed list of the group's people.
+ * - adding *guests*, the people who have used an invitation, to the roster.
  *
  * Each duty finds out by itself whether it is due. It is idempotent, since the next start repeats a
  * duty that has failed.
@@ -19,7 +22,11 @@ export interface OwnerVisit {
   readonly host: PeopleHost
   /** The group as it is when the duty begins. This device's person is one of its owners. */
   readonly group: KnownGroup
-  /** Changes the roster, after any change that is under way on this device. */
+  /**
+   * Commits a new roster, after any change that is under way on this device. `decide` gets a
+   * *plan*, which lists the people who stay, and the group's latest state. It returns the plan to
+   * commit, or `undefined` to do nothing.
+   */
   readonly change: (decide: Decide) => Promise<void>
 }
 
@@ -40,11 +47,13 @@ const rotateAfterStepDown: Duty = async ({ group, change }) => {
  * Adds to the roster the guests who have used their invitations. With `which` as `'open'`, the
  * invitations that have ended are skipped.
  *
- * Usually `syncInvitations` can add a guest under the current link. But if a guest is to become an
- * owner, or to get a higher role than she has, the link must be replaced, and `syncInvitations`
- * resolves to true. `change` replaces the link. Its callback gets a *plan*, the list of the people
- * who stay, and returns the plan unchanged, because every new link adds all waiting guests anyway.
- * For the same reason, nothing is left to do if the link has been replaced meanwhile.
+ * Usually `syncInvitations` does all the work, and the group keeps its link. It resolves to true if
+ * a guest needs a new roster with a new link: one who is to become an owner, or to get a higher
+ * role than she has.
+ *
+ * Committing any new roster adds all waiting guests to it. So the plan is committed unchanged. And
+ * if the link has changed meanwhile, another commit has added the guests, and nothing is left to
+ * do.
  */
 export async function admitGuests(
   { host, group, change }: OwnerVisit,
@@ -66,6 +75,7 @@ export async function runOwnerDuties(
 ): Promise<void> {
   for (const duty of duties) {
     const group = await groupWithId(host, id)
+    // Only a group with roles has a roster of format 2.
     if (rosterOf(group)?.format !== 2 || !isOwner(group)) return
     await duty({ host, group, change }).catch((error: unknown) =>
       host.warn("an owner's work in a group is not done yet", error)

@@ -15,11 +15,17 @@ export interface DialogsOptions {
   readonly groups: GroupsWithPeople
   /** The address to which every link leads. That page shows `LinkOpener`. */
   readonly page: string
-  /** Gets the error of a call that the user has started. Show its message, also above an open dialog. */
+  /**
+   * Called with the error when something that the user has started fails. Show the error's message
+   * where it is visible even while a dialog is open.
+   */
   readonly onError: (error: unknown) => void
   /** The texts that replace those of `englishWords('group', 'groups')`. */
   readonly words?: Partial<DialogWords> | undefined
-  /** Decoration, which screen readers should skip. @default only `×` for `close` */
+  /**
+   * The icons that the dialogs show. They are decorative, so hide them from screen readers.
+   * @default only `×` for `close`
+   */
   readonly icons?: Partial<Record<'close' | 'link' | 'alert', ReactNode>> | undefined
   /** A picture before each name in `MembersDialog`. */
   readonly Avatar?: ComponentType<{ name: string }> | undefined
@@ -42,7 +48,8 @@ type Dialogs = DialogsOptions & {
 const DialogsContext = createContext<Dialogs | undefined>(undefined)
 
 /**
- * Every other component of this entry must be inside it.
+ * Gives the dialogs their groups, texts and error handler. Every other component of
+ * `dynamesh/groups/dialogs` must be inside this one.
  *
  * @example const app = <DialogsProvider groups={groups} page={location.origin} onError={alert}><main /></DialogsProvider>
  */

@@ -17,11 +17,12 @@ export async function compact(storage: Storage, signal: AbortSignal): Promise<vo
   }
   await rewriteAll()
   // One pass is not enough. It turns LevelDB's write-ahead log into a table file, which still has
-  // each deleted value beside its delete marker. LevelDB rewrites a table of its lowest level only
-  // in order to merge an overlapping table into it. So one more commit is made, which deletes
-  // nothing, only to produce a second table. Like any commit, it updates the row that holds the
-  // storage's byte count. That row is in the first table too, so the two tables overlap. The second
-  // pass merges them, and drops the deleted values.
+  // each deleted value beside its delete marker. If that table lies in the lowest level, LevelDB
+  // rewrites it only in order to merge it with another table whose keys overlap.
+  //
+  // The commit below produces that other table. It deletes no data, but every commit updates the
+  // row with the storage's byte count, and the first table has that row too. So the two tables
+  // overlap, and the second pass merges them, which drops the deleted values.
   await storage.write([{ type: 'delete', key: noRow }])
   await rewriteAll()
 }

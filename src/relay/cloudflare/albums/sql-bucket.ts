@@ -1,6 +1,7 @@
 /**
- * A bucket in the SQLite database of a Durable Object. Its table is made at the first write, so a
- * client that reads albums with invented ids stores nothing.
+ * Stores an album's files in the SQLite database of a Durable Object, behind the interface of a
+ * *bucket*: a store of named byte strings (*objects*). The table is made at the first write, so a
+ * client that reads albums with invented ids causes nothing to be stored.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import type { BucketObject } from '../../../store/support/bucket.ts'
@@ -32,6 +33,7 @@ export class SqlBucket implements AlbumBucket {
           'CREATE TABLE objects (name TEXT, start INTEGER, bytes BLOB, UNIQUE (name, start))'
         )
       sql.exec('DELETE FROM objects WHERE name = ?', name)
+      // An empty object gets one row too, so that it can be read and listed.
       for (let start = 0; start === 0 || start < bytes.length; start += rowBytes)
         sql.exec(
           'INSERT INTO objects VALUES (?, ?, ?)',
@@ -52,6 +54,7 @@ export class SqlBucket implements AlbumBucket {
   /** Albums never use an object's date, so no date is stored. */
   async list(prefix: string): Promise<readonly BucketObject[]> {
     const query = 'SELECT name FROM objects WHERE name > ? AND name < ? AND start = 0'
+    // `~` is the last printable ASCII character, so it ends the range of names with this prefix.
     const rows = this.#rows(query, prefix, `${prefix}~`)
     return rows.map(row => ({ name: String(row['name']), storedAtMs: 0 }))
   }

@@ -2,7 +2,9 @@
  * The sources of a peer's *ticket*, its signed access token, and how the peer asks them.
  *
  * The option `ticket` is a text, or a function that fetches one. When several tabs share a peer,
- * each tab brings its own function, and the peer may ask them all (`askTabs`).
+ * each tab brings its own function, and their tickets may differ: Ada may be signed in in one tab
+ * and not in another. `askTabs` collects the tabs' answers, and its caller then adopts the best
+ * ticket among them.
  */
 import type { TicketSource } from '../../api/access.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -24,7 +26,10 @@ export class TicketSources {
     return this.#functions.size > 0
   }
 
-  /** The tabs to ask. A ticket text never gets newer, so it counts only without any function. */
+  /**
+   * The tabs to ask, which are those with a function. If none has one, the own tab is asked for its
+   * fixed text. That is the last resort, because a text cannot be renewed.
+   */
   get tabs(): readonly string[] {
     return this.hasFunction ? [...this.#functions.keys()] : [this.ownTab]
   }
@@ -45,7 +50,7 @@ export class TicketSources {
 
 /** How long the first tab is waited for before the other tabs are asked too. */
 const firstAloneMs = 1000
-/** How long a ticket with fewer rights waits for a better one from a slow tab. */
+/** After the first acceptable answer, how long slower tabs may take to bring a better ticket. */
 const betterWaitMs = 2000
 
 interface Round<Answer> {
@@ -53,16 +58,18 @@ interface Round<Answer> {
   readonly sources: Pick<TicketSources, 'tabs'>
   /** Never rejects. */
   ask(tab: string): Promise<Answer>
-  /** True once a ticket has been taken, so that no further answer is needed. */
+  /** True if the peer has adopted a ticket in some other way meanwhile, which ends the round. */
   isOver(): boolean
-  /** True if this answer may be taken when no better one comes. */
+  /** True if this answer is good enough to wait only `betterWaitMs` longer for the others. */
   isAcceptable(tab: string, answer: Answer): boolean
 }
 
 /**
- * A hedged request: asks `firstTab`, and then all others, also those that open meanwhile. A tab
- * that is slow or silent holds up no other. It fills `answers`, and skips the tabs that have one
- * there already.
+ * A hedged request. It asks `firstTab` alone until that tab answers, or `firstAloneMs` has passed.
+ * Then it asks all other tabs at once, also those that open meanwhile. It resolves when all have
+ * answered, when the round is over, or about `betterWaitMs` after the first acceptable answer.
+ *
+ * The answers are put into `answers`. A tab that has an answer there already is not asked.
  */
 export async function askTabs<Answer>(
   round: Round<Answer>,

@@ -3,14 +3,13 @@
  * server whose date is a year ahead would otherwise delete values that are still valid.
  *
  * The only server of a cluster has no peer to compare its clock with. So after a start it waits ten
- * minutes, in which a wrong date can be corrected. But a job that runs for a few seconds each night
- * would then never delete anything. So such a server also stores the time of its start, and
- * compares the next start with it:
+ * minutes (`clockDistrustMs`), in which a wrong date can be corrected. But a server that runs for a
+ * few seconds each night would then never delete anything. So a lone server also stores the time of
+ * its start, and at the next start looks at how much time has passed:
  *
- * - One day has passed. That is plausible, and all that has expired by now may be deleted.
- * - A year has passed. The clock may be wrong, so only what had expired at the earlier start may
- *   go.
- * - The clock went back, or less than `clockDistrustMs` has passed. That confirms nothing.
+ * - Less than ten minutes, or the clock went back. That confirms nothing.
+ * - Up to two days (`plausibleStepMs`). All that has expired by now may be deleted.
+ * - More. The clock may be wrong, so only what had expired at the earlier start may be deleted.
  */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import {

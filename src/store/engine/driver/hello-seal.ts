@@ -20,11 +20,15 @@ import { keysOfHello, noSeal, refused, type HelloSeal } from './plain-hello.ts'
 const nonceBytes = 24
 const purpose = encodeUtf8('dynamesh hellos')
 
-/** The seal of a cluster with these keys, the newest first; none for an open one. */
+/**
+ * Returns the two functions that encrypt (`close`) and decrypt (`open`) hellos. `issuers` has one
+ * key pair for each secret of the cluster, derived from that secret, the newest first. A cluster
+ * without a secret has none, and sends its hellos unencrypted.
+ */
 export function helloSeal(issuers: readonly Identity[], random: Random): HelloSeal {
   if (issuers.length === 0) return noSeal
-  // `issuers` are the key pairs derived from the secrets. Their signatures are deterministic, so
-  // each peer that knows a secret derives the same symmetric key here, and nobody else can.
+  // Derives a symmetric key from each key pair. Signatures are deterministic, so each peer that
+  // knows a secret gets the same key here, and nobody else can.
   const keys = issuers.map(issuer => hmacSha256(issuer.sign(purpose), purpose))
   return {
     close: (self, hello) => {

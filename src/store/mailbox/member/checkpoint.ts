@@ -14,7 +14,7 @@ import { listingDigest } from '../../../relay-formats/listing.ts'
 
 export interface Checkpoint {
   readonly names: readonly string[]
-  /** The summary of the newest segment. */
+  /** What the newest segment says about the whole mailbox, such as its number of keys. */
   readonly summary: Summary | undefined
   /**
    * The hash of the whole replica at a moment when it had exactly the entries of these segments, or
@@ -32,11 +32,17 @@ export const checkpointRow = rowCodec('the checkpoint of a mailbox', {
 export const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
 
 /**
- * The suffix of a second row beside a checkpoint, which has the name of the newest *settled*
- * segment. When a group's owner removes a member, she moves the group to a new mailbox, and a
- * segment that was uploaded to the old one at the last moment is left behind. A settled segment is
- * old enough to be safe from that. `groups/people/edits/uploaded-entries.ts` reads the row, to tell
- * a removed member which edits the group may lack.
+ * The suffix of a second row beside a checkpoint. That row names the newest *settled* segment,
+ * which is one that has reached the group for sure.
+ *
+ * An upload alone does not prove that. To remove Cy from a group, Ada downloads the mailbox, and
+ * then announces a new link, which has a new mailbox. If Cy uploads a segment between those two
+ * steps, the group never gets it. But the two steps are close together. So if Cy's link is still
+ * the newest some minutes after a segment was written, any removal will download that segment, and
+ * it counts as settled.
+ *
+ * `groups/people/edits/uploaded-entries.ts` reads the row, to tell Cy which of her edits the group
+ * may lack.
  */
 export const settledSuffix = '-settled'
 

@@ -1,7 +1,7 @@
 /**
- * Reads a whole *mailbox*, the encrypted log of a group's data at a relay, into memory. When Ada
- * opens an invite link for the first time, her page shows the data from that snapshot, while the
- * peer's code still loads (`peer/tabs/first-visit.ts`).
+ * Reads a whole *mailbox*, the encrypted log of a group's data at a relay, into a *snapshot* in
+ * memory. When Ada opens an invite link for the first time, her page shows the data from the
+ * snapshot, while the peer's code still loads (`peer/tabs/first-visit.ts`).
  *
  * The files of the log are *segments*, and `names` lists them, oldest first. Several may have an
  * *entry* for the same key, and only the newest of those counts.
@@ -45,6 +45,8 @@ export async function readSnapshot(
   for (const [index, name] of newestFirst.entries()) {
     reader.readAhead(newestFirst.slice(index))
     const { summary, entries } = await reader.read(name)
+    // The newest segment's summary describes the whole mailbox. Its `awaited` is set while the
+    // mailbox's data is incomplete.
     if (index === 0) isWhole = summary.source.awaited === undefined
     for (const entry of entries) live.addUnlessShadowed(entry)
     if (live.records.size > snapshotMax.keys || decodedBytes > snapshotMax.decodedBytes)

@@ -6,7 +6,11 @@
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import { reasonOf } from '../../support/text.ts'
 
-/** Returns an answer of the kind that `call` returns (`call-table.ts`). */
+/**
+ * Returns at once, with a stand-in for what `call` will return. `kind` says what that is
+ * (`call-table.ts`): a promise for `'result'`, and an async iterable for `'stream'`. Nobody awaits
+ * a call of the kind `'nothing'`, so its failure is only logged.
+ */
 export function heldCall(
   kind: 'result' | 'stream' | 'nothing',
   restarted: Promise<unknown>,

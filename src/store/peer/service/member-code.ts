@@ -1,7 +1,8 @@
 /**
- * Gathers the code that only a member runs, and a client never does. A page fetches it as a script
- * of its own, so that a client does not download it. For that reason the other files of the store
- * import only its type, and get the code from `loadMemberCode`.
+ * Gathers the code that only a member runs, and a client never does. A page fetches this code as a
+ * separate script, so that a client does not download it. An ordinary import would undo that split.
+ * So the other files of the store import only the type `MemberCode`, and get the code itself from
+ * `loadMemberCode`.
  */
 import type { ReplicaPolicy } from '../../extension/policy.ts'
 import { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
@@ -48,6 +49,7 @@ const code = {
 } as const
 
 export type MemberCode = typeof code & {
+  /** The rules that a replica asks about writes, such as which it takes on a full disk. */
   readonly policy: ReplicaPolicy
   /** A page loads it only for the option `mailbox`. */
   readonly startMailboxes?: StartMailboxes
@@ -55,7 +57,7 @@ export type MemberCode = typeof code & {
 
 export const memberCodeWith = (policy: ReplicaPolicy): MemberCode => ({ ...code, policy })
 
-/** What a peer is started on. */
+/** The platform that a peer needs to start, with the means to load this file's code. */
 export interface PeerPlatform extends Platform {
   readonly loadMemberCode: () => Promise<MemberCode>
 }

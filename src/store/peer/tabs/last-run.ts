@@ -22,7 +22,10 @@ export interface LastRun {
   readonly seal: ContextSeal
   readonly grants: readonly Grant[]
   readonly tombstoneGraceMs: number
-  /** Present only if the peer was a *full replica*, which stores every key of its cluster. */
+  /**
+   * Present only if the peer was a *full replica*, which stores every key of its cluster.
+   * `isFounder` is the peer's option `founder`, which says that it began the cluster.
+   */
   readonly fullReplica?: { readonly isFounder: boolean } | undefined
 }
 
@@ -44,6 +47,7 @@ export async function readLastRun(
   const [bytes] = await storage.read([lastRunKey])
   const row = bytes && (JSON.parse(textOf(bytes) ?? '') as LastRunRow)
   if (row?.runName !== runName) return undefined
+  // `[[]]` is a list of one empty prefix, which stands for all keys.
   const grants = (row.readable ?? [[]]).map(prefix => ({
     prefix: Uint8Array.from(prefix),
     read: true,

@@ -1,4 +1,7 @@
-/** Reads what a caller gives as a backup, chunk by chunk. */
+/**
+ * Turns a backup that an app passes in into a stream of chunks. The backup may be bytes, a `Blob`,
+ * or an iterable of bytes.
+ */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { kindOf, reasonOf } from '../../support/text.ts'
 
@@ -25,6 +28,7 @@ function iterableOf(source: unknown): Iterable<unknown> | AsyncIterable<unknown>
     typeof source === 'object' &&
     source !== null &&
     (Symbol.iterator in source || Symbol.asyncIterator in source)
+  // A `Uint8Array` is iterable too, but would yield single numbers, so it becomes one chunk.
   return isIterable && !(source instanceof Uint8Array)
     ? (source as AsyncIterable<unknown>)
     : [source]

@@ -21,17 +21,25 @@ export interface Holders {
   readonly areAllShared: boolean
   /** True if a server has every delivered write. */
   readonly areAllOnServer: boolean
-  /** True if the outbox has let go of a write that only this device has acknowledged. */
+  /**
+   * True if some delivered write may be on this device alone, which only a full replica allows. If
+   * the device's storage is lost now, that write is lost too.
+   */
   readonly hasSelfAcknowledged: boolean
-  /** True if the outbox must hold a write that no server has acknowledged, until one has it. */
+  /**
+   * Asked about a write that was acknowledged, but by no server. True if the outbox must keep it
+   * until a server has it. `coordinator` is the peer that coordinated the write. A full replica
+   * answers false if that was itself, because the write then stays in its own replica.
+   */
   needsOutbox(coordinator: PeerId | undefined): boolean
-  /** Where the delivered writes of these keys are, in a ring that has a server. */
+  /** The `sync()` state of these keys' delivered writes. Only for a cluster that has a server. */
   stateOf(scope: KeyScope): SyncState
   /** Lists the keys that are known to be on no server, each with its `sync()` state. */
   laggingKeys(scope: KeyScope): Iterable<readonly [Uint8Array, SyncState]>
   /**
-   * Returns a check to poll. It is true once a server has the writes that are delivered now, except
-   * those of one key, or while the ring has no server to wait for.
+   * Returns a function for `sent()` to poll. The function returns true once a server has every
+   * write that was delivered before this call, or if the cluster has no server to wait for.
+   * `exceptedName` names a key whose writes the caller does not wait for.
    */
   checkOfSent(exceptedName: string | undefined): () => boolean
   /** True for a copy in the replica that a backup must not lose, however old the backup gets. */
@@ -41,6 +49,9 @@ export interface Holders {
    * copies of `doomed` peers are about to be deleted, and make nothing safe.
    */
   keysAtRisk(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number
-  /** Called when the peer is about to leave for a `forget()`, which may still be refused. */
+  /**
+   * Called before the peer leaves the ring for a `forget()`. That `forget()` may still be refused,
+   * and the user then goes on working. So a full replica keeps the copies that it hands over.
+   */
   beforeLeaving?(): void
 }

@@ -2,9 +2,11 @@
  * Moves the offline writes that a client of release 0.1.0 stored into the *outbox*, today's queue
  * of unsent writes.
  *
- * That release stored them as copies in its replica, with hints for their owners. An owner that
- * refuses a hint does not say why, so the write would be offered for ever. In the outbox a write
- * keeps its request id, and so counts once even if an owner has it already.
+ * That release stored them as copies in its replica, with hints for their owners. Hinted handoff is
+ * no good way to deliver them, because an owner that refuses a hinted copy does not say why. The
+ * client could not tell a final refusal from a passing one, and would offer the write for ever.
+ *
+ * In the outbox a write keeps its request id, and so counts once even if an owner has it already.
  */
 import { seenWritesMax, transferPageRows } from '../../../../dynamo/core/limits.ts'
 import { withoutDots } from '../../../../dynamo/core/versions/causal-context.ts'
@@ -62,6 +64,8 @@ async function adoptCopy(
     }
     return outbox.adopt(
       { key, seen, value, request, isUpdate: false, expiresAtMs },
+      // The time at which the write was made. It is at least 1, because 0 in a put means "not
+      // given".
       Math.max(wallTimeMs(wallTime), 1)
     )
   })
