@@ -4,8 +4,9 @@
  *
  * When a group replaces its invite link, it gets a new album. The new album does not copy the
  * files, but *borrows* them (`sharing.ts`). The album to which a file was uploaded is the file's
- * *home*, and keeps its bytes. An album *lists* the files that its group wants it to keep, whether
- * they are borrowed or its own. Any other album that it calls is a *neighbour*.
+ * *home*, and keeps its bytes. An album *lists* the files that members can download from it,
+ * whether they are borrowed or its own. That includes a file which the group no longer needs, until
+ * it is deleted. Any other album that it calls is a *neighbour*.
  */
 import type { HashFunction } from '../../dynamo/core/bytes/hash.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'

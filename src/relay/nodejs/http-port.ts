@@ -25,8 +25,8 @@ export async function openPort(
   )
   // Without mailboxes, each connection serves one small request. With mailboxes, a connection
   // serves many, and an upload on a slow link may take minutes. So the timeout for a whole request
-  // is off, and the mailboxes' routes time a body by its progress. The timeout for the headers
-  // stays on. A route that is not a mailbox's closes the connection after its answer.
+  // is off, and the routes for mailboxes and files time a body by its progress. The timeout for the
+  // headers stays on. Any other route closes the connection after its answer.
   if (settings.mailboxes === undefined) server.maxRequestsPerSocket = 1
   else server.requestTimeout = 0
   server.timeout = requestTimeoutMs

@@ -3,8 +3,8 @@
  * expected to keep its disk, such as a server) may coordinate a put. When a tab or a client makes
  * many puts in quick succession, a *stream*, it pays to send them to the same coordinator, because
  * they then share messages and disk commits. Single puts follow the preference list, unless their
- * key was written a moment ago (see `#keys`). The puts of durable peers always follow it, because
- * their load must be spread.
+ * key was written a moment ago (see `#keys`). A durable peer does not use this class, because the
+ * load of its puts must be spread. If it owns the key, it normally coordinates the put itself.
  *
  * The first coordinator to acknowledge a put is preferred, or *pinned*, for {@link affinityMs}.
  * Then the puts are spread again, and the first to answer wins anew. So a slow coordinator cannot
@@ -35,7 +35,7 @@ export class Affinity {
    * The coordinator of each key's last put, which also gets the key's next put for a while. Say
    * that a tab writes a key twice. Ada coordinates the first put, and Ben, whose clock is behind,
    * the second. If Ben does not have the first write yet, he may give the second an earlier
-   * timestamp. Last-write-wins would then pick the older value.
+   * timestamp. (`write-order.ts` also guards against that, by telling Ben which time to exceed.)
    */
   readonly #keys = new RecentMap<string, Pin>(2 * callsAtOnceMax)
 
