@@ -13,7 +13,10 @@ export interface MemberInfo {
   readonly weight: number
   readonly durable: boolean
   readonly zone: string | undefined
-  /** The id of its storage. Losing, cloning or restoring the storage makes a new one. */
+  /**
+   * The id of its storage. The member takes a new one if it finds that the storage was emptied,
+   * damaged or rolled back. A copy of the storage begins with the id of the original.
+   */
   readonly replicaId: string
   /** A counter that rises when the member comes back, for example after an eviction. */
   readonly incarnation: number

@@ -24,8 +24,9 @@ export interface Misfit {
    */
   readonly isUnknown: boolean
   /**
-   * True if the values fit, and only the CRDT's metadata is at fault: a stamp is malformed, say, or
-   * a register has too many concurrent values.
+   * True if the fault is in what the CRDT keeps beside the shown value. For example, a stamp is
+   * malformed, a register has too many concurrent values, or one of those has the wrong type. A
+   * shown value of the wrong type is also reported without this flag.
    */
   readonly isMetadata?: true
   /** The fields and keys that lead to the faulty part. */
@@ -57,7 +58,10 @@ export interface WriteEffect {
    * decoded does not count against the write.
    */
   isReadable(): boolean
-  /** The merged value after the write. */
+  /**
+   * The merged value after the write. If a concurrent delete wins under `'last-write-wins'`, it is
+   * the written value instead.
+   */
   after(): unknown
   /** What the entry would be if the losing values that this write adds had won their conflicts. */
   losers(): readonly unknown[]
@@ -77,7 +81,7 @@ export interface WriteEffect {
   /**
    * The entry as it was before its upgrade, as that is stored before or after the write. It is
    * `undefined` if the collection has no `upgrade`, or the entry was created in the present
-   * version.
+   * version. It is also `undefined` if that earlier state was not kept, as when it was too large.
    */
   original(when: 'before' | 'after'): Original | undefined
   /** The type errors that the write introduces. */

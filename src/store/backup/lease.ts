@@ -134,8 +134,8 @@ export async function awaitLeaseExpiry(
  * before that segment may be missing from the backup:
  * - `'resumed'`: the server has started again. Commits may be missing, unless it had stopped
  *   cleanly, with the mark `'stopped'`.
- * - `'late'`: the server has taken writes before it could write to the bucket. So commits may be
- *   missing even after a clean stop.
+ * - `'late'`: the server has run without the bucket, because it could not write there at first, or
+ *   because an earlier run had no backup. So commits may be missing even after a clean stop.
  *
  * `checkpoint` is what this server's own disk records of the backup. Its `origin` tells whether the
  * server's data comes from a restore, and is `undefined` if it does not. After a restore of the

@@ -16,7 +16,8 @@ import type { PeerStateCopy } from './route.ts'
 
 /**
  * `runName` stands for the library's version and the options, and the next page uses the row only
- * if its own are the same. `running` is the peer's present state, which the row stores as `mirror`.
+ * if its own name is the same. For a group that follows its invite links, the name leaves out the
+ * options. `running` is the peer's present state, which the row stores as `mirror`.
  * `seal` has the key that authenticates the contexts which reads give to the app.
  */
 export function lastRunRow(

@@ -74,7 +74,7 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * True if no other peer may have this key's copy. While `hasSelfAcknowledged` is true, that holds
+   * True if this key's copy may be the only one. While `hasSelfAcknowledged` is true, that holds
    * for every key, because a dirty bit does not say which keys it is for.
    */
   mayBeOnlyHere(key: Uint8Array): boolean {

@@ -24,7 +24,8 @@ export interface ListSource extends WindowFeed {
    * The watch calls this when a read of the owners has returned this item. A read that finds
    * something new may mean that the feed has missed a change. But that is not so if the source
    * itself is reading the item to fill a window. In that case this returns true, and the watch
-   * treats the record like one from the feed.
+   * treats the record like one from the feed. It returns false all the same if the feed has
+   * delivered the item since that read began.
    */
   isFilledBy(name: string): boolean
   /** Called when the windows or their items have changed. */
