@@ -54,7 +54,7 @@ const textCell = (text: string): { value: string; quoted: boolean } => ({
 
 /**
  * Formats a number. A spreadsheet could take the point in 1.234 for a thousands separator, and read
- * 1234. So a number with one to three digits before the point and exactly three after it gets a
+ * 1234. So a number with 1 to 999 before the point and exactly three digits after it gets a
  * trailing zero: 1.2340.
  */
 function numberText(value: number, decimal: CsvOptions['decimal']): string {

@@ -2,9 +2,11 @@
  * Writes a *history record*, which says who has changed which fields of an entry (`record.ts`).
  *
  * Normally the server that coordinates a write stores the history record in the same commit
- * (`recorder.ts`). But that code cannot wait for a read, which it may need in order to extend an
- * earlier record. It then leaves the change in a queue, as a server of release 0.6.0 always does. A
- * back end takes the change from that queue (`../jobs/changes.ts`), and calls this file.
+ * (`recorder.ts`). That is not always possible. For example, that code cannot wait for a read,
+ * which it may need in order to extend an earlier record, and it does not record a delete on a
+ * nearly full disk. The server then leaves the change in a queue, as a server of release 0.6.0
+ * always does. A back end takes the change from that queue (`../jobs/changes.ts`), and calls this
+ * file.
  *
  * The queue may deliver a change twice, so `writeRecord` is idempotent. It first reads the entry's
  * records up to the time of the change, and does nothing if one of them includes the change.

@@ -4,7 +4,8 @@
  *
  * Browsers say where a request comes from, by `Sec-Fetch-Site`, or else by `Origin`. A request with
  * neither is from no browser, or is a plain GET whose answer the other site cannot read. So such a
- * request is let through.
+ * request is let through. This relies on browsers sending `Origin` with a form's POST, which very
+ * old ones do not do.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 

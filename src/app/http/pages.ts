@@ -16,7 +16,7 @@ const limitDefault = 100
 const limitMax = 1000
 /**
  * A page ends when it has read this many bytes of values, however small the JSON that the reply
- * shows for them.
+ * shows for them, and even if none of them has become a row of the reply.
  */
 const readBytesMax = 8 * stepBytes
 

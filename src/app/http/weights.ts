@@ -28,8 +28,7 @@ const EIGHTHS = Uint8Array.from({ length: 256 }, (_, byte) =>
 
 export function weightOf(bytes: Uint8Array): number {
   // No JSON begins with a byte below the tab (9). An encrypted value does. Its brackets and commas
-  // cannot be counted, so it is taken for the worst case, such as `[[],[],[]]`, and weighs half a
-  // unit for each byte.
+  // cannot be counted, and it may hold heavy JSON, so it weighs half a unit for each byte.
   if ((bytes[0] ?? 0) < 9) return bytes.length >> 1
   let eighths = 0
   for (let index = 0; index < bytes.length; index++)

@@ -54,10 +54,11 @@ export const reservedKeys = {
   /** A key for each erased user. */
   erasedUsers: '@users:erased:',
   /**
-   * The queue of requests to erase a user (*orders*), and below it the back ends' results
+   * The queue of *orders* about users, such as to erase one or to readmit her
    * (`app/members/erasure-orders.ts`).
    */
   userOrders: '@users-orders',
+  /** The back ends' answers to those orders. */
   userAnswers: '@users-answers'
 } as const
 

@@ -14,8 +14,8 @@ export interface ShownFile extends FileView {
 
 /**
  * Returns a URL for a file. The URL is released when the component unmounts or shows another file.
- * The result's `state` is `'loading'`, `'ready'`, `'not uploaded yet'`, `'waiting for the
- * network'`, `'deleted'` or `'failed'`.
+ * The result's `state` is `'loading'`, `'ready'`, `'not uploaded yet'`,
+ * `'waiting for the network'`, `'deleted'` or `'failed'`.
  *
  * @example const { url, state } = useFile(files, photo)
  */

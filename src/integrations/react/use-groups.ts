@@ -33,6 +33,7 @@ export function useGroups(groups: Groups): readonly Group[] | undefined {
  *
  * When the group's link is replaced, the hook returns a new peer for the new link. With the option
  * `followLinks`, the running peer moves to the new link instead, and the hook keeps returning it.
+ * Even then, a viewer gets a new peer, and so does a removed person who takes an invitation.
  *
  * @example const opened = useGroupPeer(groups, group.id)
  */

@@ -40,9 +40,9 @@ export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): Re
         )}
       </Dialog>
     )
-  // The last button says "Replace the link" to the group's owner, and to everybody while the group
-  // still has its first link, which no roster has announced. To anybody else it says "Owner gone?".
-  // Both lead to the question before a replacement.
+  // The last button says "Replace the link" to the group's owner, and to everybody if the group has
+  // no owner (`invite.roster` is the owner's id). To anybody else it says "Owner gone?". Both lead
+  // to the question before a replacement.
   return (
     <Dialog title={words.share(words.groupName(group))} onClose={onClose}>
       {step === 'replaced' && <p className='banner'>{words.isNewLink}</p>}
