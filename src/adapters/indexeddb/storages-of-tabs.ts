@@ -16,10 +16,10 @@ import { numbered } from './tab-storage.ts'
  * are not opened yet. Opening one that an open tab uses fails with `ERR_STORE_LOCKED`, at once or
  * after `lockWaitMs`.
  *
- * A tab opens the storages of closed tabs to send the unsent writes in them. It gives no
+ * A tab opens the storages of closed tabs to send the unsent writes in them. It gives 0 as
  * `lockWaitMs`, and gets *borrowed* storages. Those release their locks if the browser freezes the
- * tab, so that another tab can take the work over. A sign-out is the only caller that gives
- * `lockWaitMs`. It must not lose the locks halfway through its work, so it gets ordinary storages.
+ * tab, so that another tab can take the work over. A sign-out is the only caller that waits for the
+ * locks. It must not lose them halfway through its work, so it gets ordinary storages.
  */
 export async function storagesOfTabs(
   name: string,

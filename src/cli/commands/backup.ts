@@ -23,7 +23,8 @@ export const backupCommand: Command = {
     'The archive of an app leaves out earlier backups, *.partial, and links that lead nowhere, and the command names each. With more than three servers, the archive lacks the share of the other servers.',
     'The command needs the running app, and space for the store and the largest database in the temporary folder. To save an app that is stopped, copy its folder by `cp -RLp`.',
     // The "key" of an app, in the next line and above, is the secret with which its server signs
-    // tickets. It is a file in the data folder, and no key of the store.
+    // tickets, and no key of the store. It is a file in the data folder, unless the app gets it
+    // from an environment variable.
     //
     // Say that the app's disk (its volume) is lost, or is not mounted. The app then starts on an
     // empty folder, and makes a new key there. That night, a scheduled `dynamesh backup` would

@@ -77,7 +77,8 @@ export const putCommand: Command = {
     const model = invocation.switch('raw') ? undefined : await modelOf(invocation, terminal)
     await withAccess(invocation, terminal, async access => {
       const putting = { invocation, terminal, access, key, value }
-      // `putEntry` gives false if the model does not cover the key, which then gets plain bytes.
+      // `putEntry` gives false if the model does not cover the key, or if the value is already in
+      // an entry's stored format. The bytes are then written as they are.
       if (model !== undefined && (await putEntry(putting, model))) return
       const result = await write(invocation, terminal, access, key, value)
       await report(invocation, terminal, key, value, result)

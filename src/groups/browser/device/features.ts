@@ -30,8 +30,8 @@ export interface FeatureDependencies {
   readonly list: GroupList
   /**
    * It is `undefined` in an app without the option `people`, which adds persons and roles. `host`
-   * reaches the stored data of that option. `missingWithout` tells what a group's members still
-   * need a given relay for.
+   * reaches the stored data of that option. `missingWithout` tells what a group's members, and the
+   * person's linked devices, still need a given relay for.
    */
   readonly people: Pick<PeopleHooks, 'host' | 'missingWithout'> | undefined
   /** Returns the invite with the relays that this app uses. */

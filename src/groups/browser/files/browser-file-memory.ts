@@ -9,9 +9,9 @@ import { writing } from '../device/record-database.ts'
 
 const store = 'memory'
 /**
- * The key of the only row. A later format can simply take another key, and start empty. A device
- * gives up a file only if it remembers a reference that has since been deleted. So a lost memory
- * only makes the group keep more files.
+ * The key of the only row. A later format can simply take another key, and start empty. The memory
+ * is a device's evidence that a file's reference has gone, and a file that is in doubt stays
+ * (`groups/files/kept-files.ts`). So a lost memory only makes the group keep more files.
  */
 const id = 'format 1'
 

@@ -3,8 +3,8 @@
  *
  * Cy was removed from the group, and sends her unsent edits to an owner as a file
  * (`accept-edits.ts`). Each edit names the dot of her original write, and accepting the edit
- * supersedes that dot. But the file is untrusted. If Cy named a dot of Ben's, his write would be
- * superseded instead. So the dots of members are ignored.
+ * supersedes that dot. But the file is untrusted. Cy could name a dot that Ben has yet to use, and
+ * superseding it would hide his future write. So that dot is ignored if it is a member's.
  *
  * A dot does not name a person. It has a *minting id*, which a peer uses for one run. So this file
  * takes two steps through the group's data:

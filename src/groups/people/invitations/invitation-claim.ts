@@ -128,7 +128,8 @@ export async function resumeClaims(host: PeopleHost): Promise<void> {
  *
  * Call it only after a check of the roster has shown that the group's link is current. If Ben has
  * been removed, his device still has the old roster, in which his invitation may be open. Without
- * that check, his page would keep writing his claim over whatever the owners have put there since.
+ * that check, his page would still ask the relay for his claim, although the page of a removed
+ * person should make no request.
  */
 export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
   const group = await groupWithId(host, id)

@@ -2,9 +2,9 @@
  * Runs the work that only an owner of a group can do, and that waits until some owner is online.
  * Only a group with roles has such work.
  *
- * The *roster* is the owners' signed list of the group's people. An owner changes it by committing
- * a new roster, which comes with a new invite link for the group. There are two *duties*, which run
- * whenever an owner's device starts the group's peer:
+ * The *roster* is the owners' signed list of the group's people. An owner can add to the current
+ * roster. For any other change she commits a new roster, which comes with a new invite link for the
+ * group. There are two *duties*, which run whenever an owner's device starts the group's peer:
  *
  * - replacing the keys that an owner who has stepped down still knows,
  * - adding *guests*, the people who have used an invitation, to the roster.
