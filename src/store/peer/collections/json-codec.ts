@@ -34,7 +34,11 @@ export function copyWithoutMinusZero<Value>(value: Value): Value {
   return JSON.parse(jsonText(value, true)) as Value
 }
 
-/** A copy that the caller cannot change afterwards. Throws for what JSON would change. */
+/**
+ * A copy that the caller cannot change afterwards. Throws for what JSON would change.
+ *
+ * @example const copy = jsonCopy({ title: 'Milk' })
+ */
 export function jsonCopy<Value>(value: Value): Value {
   return JSON.parse(jsonText(value, false)) as Value
 }
