@@ -17,8 +17,9 @@ export function answering<Extra>(
 ): HttpHandler<Extra> {
   return async (request, extra) => {
     const response = await answer(request, extra).catch((thrown: unknown) => {
-      // `false` is `mayHaveWritten`: an unexpected error is reported with the outcome `'none'`.
-      const { status, headers, error } = failureOf(thrown, false)
+      // An unexpected error may follow a write, as when a file is stored and its cleanup fails.
+      const mayHaveWritten = request.method !== 'GET' && request.method !== 'HEAD'
+      const { status, headers, error } = failureOf(thrown, mayHaveWritten)
       if (status === 500) report(settings, thrown)
       return Response.json({ error }, { status, headers })
     })
