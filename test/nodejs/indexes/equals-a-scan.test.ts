@@ -91,6 +91,13 @@ async function spoilCursors(folder: string): Promise<void> {
   await level.close()
 }
 
+/** The other peer never upgrades, so it may not edit an entry that the device has converted. */
+async function putByOldApp(other: Peer, each: Step): Promise<void> {
+  await logOf(other)
+    .put(each.id, each.value)
+    .catch((error: unknown) => expect(error).toMatchObject({ code: 'ERR_STORE_VERSION' }))
+}
+
 async function play(
   first: Partial<PeerOptions>,
   own: Partial<PeerOptions>,
@@ -118,7 +125,7 @@ async function play(
       const expected =
         each.value.note === 'fails' ? [] : keys(each.value).toSorted(([a], [b]) => (a < b ? -1 : 1))
       expect(found.keys.filter(row => row.id === 'own').map(row => row.key)).toEqual(expected)
-    } else if (each.do === 'put there') await logOf(other).put(each.id, each.value)
+    } else if (each.do === 'put there') await putByOldApp(other, each)
     else if (each.do === 'delete') await log.delete(each.id)
     else if (each.do === 'delete there') await logOf(other).delete(each.id)
     else if (each.do === 'garble') await other.put(['log', `${each.id}!`], undefined, 'no record')
