@@ -143,9 +143,9 @@ async function runFirstTier(): Promise<void> {
 async function runRest(): Promise<void> {
   const turn = commitCount()
   const share = turn % longShares
-  const withLongTests = longShare(testFiles(), share)
+  const waiting = isAll ? [] : filesOutOfTurn(turn)
+  const withLongTests = longShare(testFiles(), share).filter(file => !waiting.includes(file))
   console.log(`Share ${share} of the long tests: ${withLongTests.join(', ')}`)
-  const waiting = isAll ? [] : filesOutOfTurn(turn).filter(file => !withLongTests.includes(file))
   if (!isAll) {
     process.env['DYNAMESH_TEST_TURN'] = `${turn}`
     console.log(`Left to other commits, and to npm run test:all: ${waiting.join(', ')}`)

@@ -18,7 +18,7 @@ export const projects: readonly string[] = [
   'unit'
 ]
 
-/** Each long test, and each planted bug, runs once in this many commits. */
+/** The long tests and the planted bugs are divided into this many shares, one for each commit. */
 export const longShares = 30
 
 export const projectOf = (file: string): string => file.split('/')[1] ?? ''
