@@ -271,7 +271,13 @@ export class User {
       if (!isStoreError(error)) throw error
       if (error.outcome === 'none') edit.wasWithdrawn = true
       ended(error.code, error.outcome === 'none' ? 'void' : 'in doubt')
-      if (page.isAlive) this.#checks.failed(this.device, edit, error)
+      // The second version converts `amount`, so a page of the first must not edit it after that.
+      const isOldAppStopped =
+        page.version === 1 &&
+        error.code === 'ERR_STORE_VERSION' &&
+        error.details['field'] === 'amount' &&
+        error.outcome === 'none'
+      if (page.isAlive && !isOldAppStopped) this.#checks.failed(this.device, edit, error)
     }
     if (isPlain) this.#checks.called(this.device, this.tab, page, edit)
     scene.cluster.time.watch(call(page).then(answered, failed))
