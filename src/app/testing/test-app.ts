@@ -134,6 +134,12 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
           state => state !== 'saving' && state !== 'saved here',
           lifetime.signal
         )
+        // The state does not tell of all writes that are on their way. A device that has just come
+        // back is still `'waiting for the network'`, and a refused write hides the others.
+        peer.addEventListener('network:cut', () => lifetime.abort(), { signal: lifetime.signal })
+        // `sent` rejects if the device goes offline or stops meanwhile, which ends the wait too.
+        if (!lifetime.signal.aborted && !peer.status().networkCut)
+          await peer.sent({ signal: lifetime.signal }).catch(() => undefined)
         lifetime.abort()
       })
     )

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { defineAction, refuse } from '../../../../src/entry/actions.ts'
 import { text, type Peer } from '../../../../src/entry/nodejs.ts'
-import { defineTeams } from '../../../../src/entry/teams.ts'
+import { collectionsOf, defineModel, defineTeams } from '../../../../src/entry/teams.ts'
 import { testApp } from '../../../../src/entry/testing.ts'
 import { rules } from './app.ts'
 
@@ -51,4 +51,22 @@ test('an action finds the entries of a team that was founded offline, by a user 
   await ada.peer.renewTicket()
   ada.peer.cutNetwork(false)
   for (const id of ids) expect(await ada.actions.answer(id)).toEqual({ refusal: undefined })
+})
+
+test('settled waits for a device that has just come back, and not for one that is offline', async () => {
+  const model = defineModel({ collections: { notes: { of: text() } }, public: { notes: 'write' } })
+  const notes = (peer: Peer) => collectionsOf(peer, model).everyone.notes
+  const app = await testApp({ model })
+  onTestFinished(app.stop)
+  const { peer } = await app.logIn('ben')
+  await notes(peer).get('1')
+  peer.cutNetwork(true)
+  await notes(peer).put('1', 'Milk')
+  await app.settled()
+  expect((await notes(app.peer).get('1')).value).toBeUndefined()
+
+  peer.cutNetwork(false)
+  await app.settled()
+  expect(await peer.outbox()).toEqual([])
+  expect((await notes(app.peer).get('1')).value).toBe('Milk')
 })
