@@ -37,7 +37,8 @@ export interface EntryHistory<Value = unknown> {
  * `ERR_OPTIONS`.
  *
  * A write that changes nothing has no record. A write that settles a conflict by keeping the shown
- * value does have one. Its `before` is the value that had lost the conflict.
+ * value does have one. Its `before` is the value that had lost the conflict. So does an edit that
+ * arrives after a later one, and becomes a conflict. Its `after` is that losing value.
  *
  * Typing is combined into one record. If Ben types "Gas smell" into a field, his record ends when
  * he pauses for five seconds, or when anything else changes in the entry. A write counts as typing

@@ -31,7 +31,7 @@ import type { CompanionWrite, WriteCapture, AcceptedWrite } from '../../dynamo/c
 import type { Peer } from '../../store/api/peer.ts'
 import { wasRestored } from '../runtime/write-check.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
-import { recordedValues } from '../../store/api/losing-values.ts'
+import { arrivedValues } from '../../store/api/losing-values.ts'
 import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
@@ -230,7 +230,7 @@ export class ChangeCapture implements WriteCapture {
         isOfOtherBackEnd &&
         (exceedsModel(collection, change) || hasUnknownValue(collection, change))
       if (needsOtherModel) return 'queue'
-      const values = recordedValues(
+      const values = arrivedValues(
         mergedEntry(options, change.before),
         mergedEntry(options, change.after)
       )

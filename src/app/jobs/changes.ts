@@ -15,7 +15,7 @@ import { mergedEntry } from '../../store/peer/collections/write-effect.ts'
 import type { Strand } from '../runtime/strands.ts'
 import { orderItem } from '../actions/operator.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { recordedValues } from '../../store/api/losing-values.ts'
+import { arrivedValues } from '../../store/api/losing-values.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { ErasedEntries } from '../history/erased.ts'
 import { writeRecord } from '../history/write.ts'
@@ -48,7 +48,7 @@ const waitMsMax = 3_600_000
  * The values that a hook gets: what readers see of the entry, without the losing values of its
  * conflicts. So a write that only dismisses a conflict calls no hook.
  */
-const shownValues: typeof recordedValues = (before, after) => ({
+const shownValues: typeof arrivedValues = (before, after) => ({
   before: before.value,
   after: after.value
 })
@@ -70,7 +70,7 @@ export class Changes {
     // `keepMs` is how long the history record is to be kept. An event has it only if that record is
     // still to be written.
     if (keepMs === undefined) return hasHook
-    const found = await this.#changeIn(item, bytes, recordedValues)
+    const found = await this.#changeIn(item, bytes, arrivedValues)
     if (found === undefined) return false
     const change = { ...found, sortKey: sortKeyOf(item) }
     try {

@@ -18,10 +18,7 @@ type ByField = readonly (readonly Conflict[])[]
 
 const noConflicts: Conflicts = {}
 
-/**
- * Groups the conflicts by the paths of their fields. The names in `conflicts` are not exact enough
- * for that, since `['a.b', 'c']` and `['a', 'b.c']` are both named `a.b.c`.
- */
+/** Groups the conflicts by the paths of their fields. */
 export function conflictsByField(conflicts: Conflicts | undefined): ByField {
   const byPath = new Map<string, readonly Conflict[]>()
   for (const conflict of allConflicts(conflicts)) {
@@ -39,18 +36,13 @@ export const allConflicts = (conflicts: Conflicts = noConflicts): readonly Confl
  * Compares two states of one entry. Returns the conflicts of the first whose losing values the
  * second state neither shows nor lists as conflicts.
  */
-export function conflictsBeyond(
-  entry: Read,
-  { value: shown, conflicts = noConflicts }: Read
-): ByField {
-  const isKnown = ({ path, value }: Conflict): boolean => {
-    const field = path.join('.')
-    const listed = Object.hasOwn(conflicts, field) ? conflicts[field] : []
-    return (
-      isSameValue(value, valueAt(shown, path)) ||
-      listed?.some(each => isSameValue([each.path, each.value], [path, value])) === true
-    )
-  }
+export function conflictsBeyond(entry: Read, other: Read): ByField {
+  const listed = new Map(
+    conflictsByField(other.conflicts).map(all => [JSON.stringify(all[0]?.path), all])
+  )
+  const isKnown = ({ path, value }: Conflict): boolean =>
+    isSameValue(value, valueAt(other.value, path)) ||
+    listed.get(JSON.stringify(path))?.some(each => isSameValue(each.value, value)) === true
   return conflictsByField(entry.conflicts).map(ofField => ofField.filter(each => !isKnown(each)))
 }
 
@@ -89,4 +81,19 @@ export function recordedValues(before: Read, after: Read): Record<'before' | 'af
   const isDismissal = before.conflicts !== undefined && isSameValue(before.value, after.value)
   const [losing = before.value] = isDismissal ? withDismissed(before, after) : []
   return { before: losing, after: after.value }
+}
+
+/**
+ * Like `recordedValues`, for a server, which meets a write only after its rivals. Ben's offline "Oat
+ * milk" arrives after Ada's later "Soy milk", and becomes a conflict. His write is recorded as a
+ * change from "Soy milk" to "Oat milk", although the entry still shows her value.
+ */
+export function arrivedValues(before: Read, after: Read): Record<'before' | 'after', unknown> {
+  const values = recordedValues(before, after)
+  // A write that has changed the shown value of a field is recorded with that value.
+  const lost = conflictsBeyond(after, before).map(conflicts =>
+    conflicts.filter(({ path, shown }) => isSameValue(valueAt(before.value, path), shown.value))
+  )
+  const [written = after.value] = withWinners(after.value, lost)
+  return { ...values, after: written }
 }
