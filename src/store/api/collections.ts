@@ -293,7 +293,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
   ): Promise<PutResult>
   /**
    * Here `change` may also answer `undefined`. That leaves the entry as it is, and is then the
-   * result of the call. If it has changed its argument instead, an `error` event says so.
+   * result of the call. If it has changed its argument instead, the call fails with `ERR_USAGE`.
    *
    * @example await items.update('milk', item => item && { ...item, done: true })
    */

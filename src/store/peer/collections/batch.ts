@@ -34,7 +34,6 @@ import {
   type Recording
 } from './collection.ts'
 import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
-import type { Notices } from './notices.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Editor } from './editor.ts'
 import { isAtOwners, type Format } from './formats.ts'
@@ -86,7 +85,6 @@ export interface BatchDependencies {
   readonly editor: Editor
   readonly edits: PendingEdits
   readonly clearings: Clearings
-  readonly notices: Notices
 }
 
 /** The batches whose functions are running. */
@@ -382,16 +380,14 @@ class CollectedBatch {
   }
 
   #addEntryUpdate(
-    { key, list, format, recording, bytesOf }: BatchEntry,
+    { key, format, recording, bytesOf }: BatchEntry,
     change: unknown,
     options: unknown
   ): void {
     mustBeChange(change)
     const expiresAtMs = this.#expiryOf(options)
     const valueAfter: Step['valueAfter'] = (siblings, round) => {
-      const value = changedValue(format, change as (value: unknown) => unknown, siblings, () =>
-        this.dependencies.notices.changeNotReturned(list)
-      )
+      const value = changedValue(format, change as (value: unknown) => unknown, siblings)
       if (value === undefined) return 'unchanged'
       // An update that follows a delete in its batch finds no expiry to keep.
       if (!hasValue(siblings))

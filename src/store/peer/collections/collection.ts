@@ -495,20 +495,13 @@ export class Collections {
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
-      this.#update(
-        list,
-        this.#keyToWrite(list, id),
-        formats(id, options?.expiresAt),
-        change,
-        options
-      )
+      this.#update(this.#keyToWrite(list, id), formats(id, options?.expiresAt), change, options)
     this.writings.set(update, { list, options: definition, formats, ...(encode && { encode }) })
     // The cast is safe, because `update` resolves to `undefined` only if `change` returns that.
     return update as Collection<Value>['update']
   }
 
   async #update<Value>(
-    list: string,
     key: Key,
     format: Format<Value>,
     change: Updater<Value>,
@@ -516,9 +509,7 @@ export class Collections {
   ): Promise<PutResult | undefined> {
     this.#dependencies.editor.preparing(key, () => mustBeChange(change))
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
-      const next = changedValue(format, change, siblings, () =>
-        this.#dependencies.notices.changeNotReturned(list)
-      )
+      const next = changedValue(format, change, siblings)
       if (next === undefined) throw new Unchanged()
       mustNameExpiryOfUndo(options?.expiresAt, format.expiryOfUndone?.(siblings, next))
       return next
@@ -618,21 +609,22 @@ export function mustBeChange(change: unknown): void {
     )
 }
 
-/**
- * What the function of an update makes of an entry's siblings. `notReturned` is called if it has
- * changed its argument and returned nothing.
- */
+/** What the function of an update makes of an entry's siblings. */
 export function changedValue<Value>(
   format: Format<Value>,
   change: Updater<Value>,
-  siblings: readonly SiblingInfo[],
-  notReturned: () => void
+  siblings: readonly SiblingInfo[]
 ): Value | undefined {
   const { value, error } = format.read(siblings)
   // The write would supersede the sibling that could not be read.
   if (error !== undefined) throw error
   const next = change(value)
-  if (next === undefined && wasChanged(value, () => format.read(siblings).value)) notReturned()
+  if (next === undefined && wasChanged(value, () => format.read(siblings).value))
+    throw new StoreError(
+      'ERR_USAGE',
+      'The function of an update changed its argument and returned nothing, so nothing was ' +
+        'written. Return the new value.'
+    )
   if (next instanceof Promise)
     throw new StoreError(
       'ERR_VALUE_NOT_SERIALIZABLE',

@@ -84,7 +84,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
         'function returns. For a move by itself, call moveEntry.'
     )
   const { dependencies } = collected
-  const { editor, edits, notices } = dependencies
+  const { editor, edits } = dependencies
   const { from, to, change, expiresAtMs } = checkMove(dependencies, collection, id, options)
   const hasChange = change !== unchanged
   let departure: Departure | undefined
@@ -99,8 +99,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
     const value = changedValue(
       source,
       old => (old === undefined ? undefined : change(old)),
-      siblings,
-      () => notices.changeNotReturned(from.list)
+      siblings
     )
     if (value === undefined) return 'unchanged'
     source.check?.(siblings)

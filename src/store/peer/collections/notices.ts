@@ -1,4 +1,4 @@
-/** Diagnostics about the application's own code: an outdated schema, lost fields, or a forgotten `return`. */
+/** Diagnostics about the application's own code: an outdated schema, or lost fields. */
 import type { EngineLink } from '../service/engine-link.ts'
 
 export class Notices {
@@ -34,22 +34,5 @@ export class Notices {
     this.#engineLink.options.logger.warn(message, { list })
     // oxlint-disable-next-line no-console -- most programs have no logger
     console.warn(`dynamesh: ${message}`)
-  }
-
-  /**
-   * Warns of an update whose function has changed its argument and returned nothing. The call does
-   * not fail, because the function may have decided to write nothing. But usually the developer has
-   * forgotten the `return`. So if nobody listens to `error` events, the warning goes to the
-   * console.
-   */
-  changeNotReturned(list: string): void {
-    const { events, options } = this.#engineLink
-    const message =
-      `The function of an update of ${JSON.stringify(list)} changed its argument and returned ` +
-      'nothing, so nothing was written. Return the new value.'
-    options.logger.warn(message, { list })
-    if (events.hears('error')) events.emit('error', { code: 'ERR_USAGE', message, outcome: 'none' })
-    // oxlint-disable-next-line no-console -- nobody else would tell the developer
-    else console.warn(`dynamesh: ${message}`)
   }
 }

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest'
 import {
   counter,
   flag,
+  moveEntry,
   record,
   set,
   storedAs,
@@ -73,18 +74,19 @@ test('an upgrade whose result does not fit is reported with the name of the fiel
     await expect(drafts.get('1')).rejects.toThrow('The field findings')
   }))
 
-test('an update that changes its argument and returns nothing is told so', () =>
+test('an update that changes its argument and returns nothing fails', () =>
   withPeer(async peer => {
-    const told: string[] = []
-    peer.addEventListener('error', ({ detail }) => void told.push(detail.code))
     const tags = peer.collection('tags', { of: set() })
     await tags.put('1', ['a'])
-    await tags.update('1', () => undefined)
-    expect(told).toEqual([])
-    expect(await tags.update('1', all => void (all as string[]).push('b'))).toBeUndefined()
-    expect(told).toEqual(['ERR_USAGE'])
-    await peer.batch(batch => batch.update(tags, '1', all => void (all as string[]).push('b')))
-    expect(told).toEqual(['ERR_USAGE', 'ERR_USAGE'])
+    expect(await tags.update('1', () => undefined)).toBeUndefined()
+    const change = (all: unknown) => void (all as string[]).push('b')
+    for (const call of [
+      () => tags.update('1', change),
+      () => peer.batch(batch => batch.update(tags, '1', change)),
+      () => moveEntry(tags, '1', { to: tags.in('old'), change })
+    ])
+      await expect(call()).rejects.toMatchObject({ code: 'ERR_USAGE', outcome: 'none' })
+    expect((await tags.get('1')).value).toEqual(['a'])
   }))
 
 test('a wrong option is blamed on the call that the app made', () =>
