@@ -87,7 +87,7 @@ export function place(column = ''): DataType<Place> {
     isPlace(given) && given.column === '' ? { ...given, column } : given
   return {
     needsDots: stored.needsDots,
-    read: node => completed(stored.read(node)),
+    read: (node, hidden) => completed(stored.read(node, hidden)),
     write: (node, given, edit) => {
       // An edit of another field hands back the place as it was read. That must not count as a
       // move.

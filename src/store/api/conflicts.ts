@@ -27,6 +27,7 @@ export interface Conflict<Value = unknown> extends WrittenValue<Value> {
 /**
  * The conflicts of an entry by field, the latest first. A nested field has a name such as
  * `'address.city'`. If the whole entry is a single value, its conflicts are under the name `''`.
+ * If keys with dots would give two fields one name, each is named by the JSON of its `path`.
  */
 export type Conflicts<Value = unknown> = {
   readonly [Field in keyof Value & string]?: readonly Conflict<Value[Field]>[]

@@ -38,6 +38,13 @@ export interface NewValue {
   readonly replaced: readonly Dotted[]
 }
 
+/** A stored value that a type does not show, because it is of another type or breaks a schema. */
+export interface HiddenValue {
+  path: readonly string[]
+  /** It is left out for a set, a map or a record. */
+  readonly stored?: unknown
+}
+
 /** One write of an entry. */
 export interface Edit {
   /**
@@ -120,7 +127,8 @@ export interface DataType<Value> {
   leafFits?(node: DotNode, name: string): boolean | undefined
   /** Only for a type of `authored`. */
   lastChange?(node: DotNode): Authorship | undefined
-  read(node: DotNode): Value
+  /** Adds each stored value that the result does not show to `hidden`. */
+  read(node: DotNode, hidden?: HiddenValue[]): Value
   write(node: DotNode, value: Value, edit: Edit): DotNode
 }
 

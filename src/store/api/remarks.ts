@@ -6,12 +6,14 @@ import { isSameData } from '../support/same-data.ts'
 import type { Conflicts } from './conflicts.ts'
 import type { Authorship } from './data-types.ts'
 
-/** What a collection's schema finds wrong with an entry. */
+/** What a collection's schema or type finds wrong with an entry. */
 export interface SchemaIssue {
   /** The fields, keys and indexes that lead to the fault. */
   readonly path: readonly string[]
-  /** The schema's own message. */
+  /** The schema's own message, or one that says that a stored value is not shown. */
   readonly message: string
+  /** The stored value that the field does not show, unless that is a set, a map or a record. */
+  readonly stored?: unknown
 }
 
 /** What a read says about an entry beside its value. Each is only there if it applies. */
@@ -30,7 +32,8 @@ export interface Remarks<Value> {
   readonly conflicts?: Conflicts<Value>
   /**
    * Only there while `value` breaks the collection's `schema`, because it is older than that or was
-   * merged from valid edits. It lists up to 100 faults.
+   * merged from valid edits, or while a stored value does not fit its field's type, and so is not
+   * shown. It lists up to 100 faults.
    */
   readonly issues?: readonly SchemaIssue[]
   /** Only there if the entry expires: that time. To undo its delete, pass this to `put`. */

@@ -11,7 +11,7 @@
  * stamp.
  */
 import type { Conflict, Conflicts, Resolution } from '../api/conflicts.ts'
-import type { Authorship, DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
+import type { Authorship, DataType, DotNode, Dotted, Edit, HiddenValue } from '../api/data-types.ts'
 import {
   ACTOR,
   childOf,
@@ -58,6 +58,8 @@ interface Register {
 interface Contest extends Register {
   readonly winner: Candidate
   readonly losers: readonly Candidate[]
+  /** The losing values that the register's type does not accept. */
+  readonly misfits: readonly unknown[]
 }
 
 /** A quick test for every read: false if no register below `node` has more than one value. */
@@ -69,13 +71,15 @@ export function mayHaveConflicts(node: DotNode): boolean {
 
 /**
  * The conflicts of an entry. A value that an upgrade has made has no stamp, so `writerOfResult` is
- * asked for its writer.
+ * asked for its writer. A loser that its field's type does not accept cannot be chosen, so it is no
+ * conflict, and is added to `hidden`.
  */
 export function conflictsIn<Value>(
   type: DataType<Value>,
   store: DotStore,
   convert: Convert,
-  writerOfResult?: (store: DotStore, path: Path, result: unknown) => string | undefined
+  writerOfResult?: (store: DotStore, path: Path, result: unknown) => string | undefined,
+  hidden?: HiddenValue[]
 ): Conflicts<Value> | undefined {
   const bylines = bylinesOf(store)
   const authorshipOf = (
@@ -90,9 +94,10 @@ export function conflictsIn<Value>(
     const wallTimeMs = Math.max(writes[0][TIME], upgradeTimeOf(store, writes[0]))
     return { ...(writer !== undefined && { writer }), wallTimeMs }
   }
-  const byField = new Map<string, Conflict[]>()
+  const byField: (readonly [Path, readonly Conflict[]])[] = []
   for (const register of registersIn({ type, node: store.root, path: [], nodeNames: [] }, 2)) {
-    const { path, winner, losers } = contestOf(register, store, convert)
+    const { path, winner, losers, misfits } = contestOf(register, store, convert)
+    for (const stored of misfits) hidden?.push({ path, stored })
     if (losers.length === 0) continue
     const shown = { value: winner.value, ...authorshipOf(winner, path) }
     const conflicts = losers.map(each => ({
@@ -101,11 +106,16 @@ export function conflictsIn<Value>(
       ...authorshipOf(each, path),
       shown
     }))
-    const field = path.join('.')
-    byField.set(field, [...(byField.get(field) ?? []), ...conflicts])
+    byField.push([path, conflicts])
   }
-  const conflicts: Conflicts = Object.fromEntries(byField)
-  return byField.size === 0 ? undefined : conflicts
+  // Keys may have dots, so `['a.b', 'c']` and `['a', 'b.c']` would both be named `a.b.c`. Fields that
+  // would share a name are named by the JSON of their paths.
+  const isShared = new Map<string, boolean>()
+  for (const [path] of byField) isShared.set(path.join('.'), isShared.has(path.join('.')))
+  const nameOf = (path: Path): string =>
+    isShared.get(path.join('.')) === true ? JSON.stringify(path) : path.join('.')
+  const conflicts: Conflicts = Object.fromEntries(byField.map(([path, all]) => [nameOf(path), all]))
+  return byField.length === 0 ? undefined : conflicts
 }
 
 /** The registers below `parent` that keep their conflicts, and have this many values or more. */
@@ -155,6 +165,7 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
     : undefined
   const winner = { value: type.read(node), writes: [latest] as [Dotted, ...Dotted[]] }
   const candidates = [winner]
+  const misfits: unknown[] = []
   // What an upgrade has written is normally not listed as a loser. The exception is a result of the
   // latest upgrade that no editor of the register has seen. Ada corrects the cents that an upgrade
   // has made of 800 euros. Then Ben's 80 euros arrive from his old tab, and the upgrade is made
@@ -175,8 +186,9 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
     const equal = candidates.find(each => isSameJson(each.value, value))
     if (equal !== undefined) equal.writes.push(write)
     else if (type.accepts?.(value) === true) candidates.push({ value, writes: [write] })
+    else if (write[JSON_TEXT] !== latest[JSON_TEXT]) misfits.push(value)
   }
-  return { ...register, winner, losers: candidates.slice(1) }
+  return { ...register, winner, losers: candidates.slice(1), misfits }
 }
 
 /** What a resolution does to one register. */
@@ -205,10 +217,14 @@ export function endingsOf(
     const { nodeNames, node } = register
     const { winner, losers } = contestOf(register, store, convert)
     const own = conflicts.filter(each => isSameJson(each.path, path))
+    const [latest] = winner.writes
+    // The field shows its fallback if the stored winner does not fit its type. To choose that
+    // fallback is a change, and a dismissal keeps what is stored.
+    const stored = parsed(latest[JSON_TEXT])
     // `isKept` says that the winner's value stays, so only losers can end. `seen` has the values
     // that the caller was shown: the losers that it names and, for a choice, the winner of that
     // time.
-    const isKept = choice === undefined || isSameJson(choice.value, winner.value)
+    const isKept = choice === undefined || isSameJson(choice.value, stored)
     const seen = choice === undefined ? own : own.flatMap(each => [each, each.shown])
     // A value ends only if the caller has seen its latest write: Cem may have typed it again since.
     const ended = (isKept ? losers : [winner, ...losers]).flatMap(({ value, writes }) =>
@@ -217,7 +233,6 @@ export function endingsOf(
         : []
     )
     if (isKept && ended.length === 0) return []
-    const [latest] = winner.writes
     const valuesAfter = (edit: Edit): readonly Dotted[] => {
       // A choice is a new write, even if it picks the value that is shown. So if Ada and Ben choose
       // different values concurrently, both choices stay, as a new conflict. A dismissal writes no
@@ -228,7 +243,7 @@ export function endingsOf(
       const written = isReused
         ? replacing(latest, replaced.slice(1))
         : edit.stamp?.({
-            json: JSON.stringify((choice ?? winner).value),
+            json: JSON.stringify(choice === undefined ? stored : choice.value),
             timeMs: timeAfter(latest, edit.wallMs),
             replaced
           })

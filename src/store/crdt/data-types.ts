@@ -37,8 +37,9 @@ import {
   withChildren
 } from './dot-store.ts'
 import { editedKey } from './edited-key.ts'
+import { noteOtherKinds } from './hidden-values.ts'
 import { mustFit } from './must-fit.ts'
-import type { DotNode, Dotted, Edit, DataType, ValueOf } from '../api/data-types.ts'
+import type { DotNode, Dotted, Edit, DataType, HiddenValue, ValueOf } from '../api/data-types.ts'
 import { issuesOf } from './schema.ts'
 import { isStamped, liveValues } from './stamps.ts'
 
@@ -46,7 +47,7 @@ import { isStamped, liveValues } from './stamps.ts'
  * A register: any JSON value, replaced as a whole. An edit replaces all that it has seen. Of
  * concurrent edits, the later by the writers' clocks is shown, and the others are the entry's
  * `conflicts`. `fallback` is shown while the field is missing or does not fit `schema`. The stored
- * value is then kept until the field is changed.
+ * value is then named in the entry's `issues`, and is kept until the field is changed.
  *
  * @example register<'kg' | 'l'>('kg', z.enum(['kg', 'l']))
  */
@@ -96,10 +97,12 @@ function registerOf<Value>(
   expected: string,
   fits: (value: unknown) => boolean
 ): DataType<Value> {
-  const read = (node: DotNode): Value => {
+  const read = (node: DotNode, hidden?: HiddenValue[]): Value => {
     const stored = latest(childOf(node, REGISTER_NODE).values)
     const value = stored && jsonOf(stored)
+    if (stored === undefined || node.children.size > 1) noteOtherKinds(node, REGISTER_NODE, hidden)
     if (fits(value)) return value as Value
+    if (stored !== undefined) hidden?.push({ path: [], stored: value })
     return typeof fallback === 'object' ? structuredClone(fallback) : fallback
   }
   return {
@@ -181,7 +184,10 @@ export function lastWriteWins<Value>(type: DataType<Value>): DataType<Value> {
 export function counter(): DataType<number> {
   return {
     needsDots: true,
-    read: node => sumOf(childOf(node, COUNTER_NODE).values),
+    read: (node, hidden) => {
+      noteOtherKinds(node, COUNTER_NODE, hidden)
+      return sumOf(childOf(node, COUNTER_NODE).values)
+    },
     write: (node, value, edit) => {
       mustFit(
         Number.isSafeInteger(value),
@@ -243,11 +249,13 @@ export function set<Element extends string | number = string>(): DataType<
     typeof value === 'string' || Number.isFinite(value)
   return {
     needsDots: true,
-    read: node =>
-      namesIn(node, '+')
+    read: (node, hidden) => {
+      noteOtherKinds(node, '+', hidden)
+      return namesIn(node, '+')
         .map(parsed)
         .filter(isElement)
-        .sort((a, b) => compare(typeof a, typeof b) || compare(a, b)),
+        .sort((a, b) => compare(typeof a, typeof b) || compare(a, b))
+    },
     write: (node, elements, edit) => {
       mustFit(
         Array.isArray(elements) && elements.every(isElement),
@@ -302,12 +310,16 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
     fieldAt: name => types[childNames.indexOf(name)]?.[0],
     shape: JSON.stringify(childNames.toSorted()),
     fallbackOf: name => typeOf(name)?.read(emptyNode),
-    read: node =>
-      Object.fromEntries(
-        types.map(([name, type], at) => [name, type.read(childOf(node, childNames[at] as string))])
+    read: (node, hidden) => {
+      noteOtherKinds(node, '.', hidden)
+      return Object.fromEntries(
+        types.map(([name, type], at) =>
+          readPart(name, type, childOf(node, childNames[at] as string), hidden)
+        )
       ) as {
         [Name in keyof Fields]: ValueOf<Fields[Name]>
-      },
+      }
+    },
     write: (node, value, edit) => {
       const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
       mustFit(kindOf(value) === 'an object', expected, value, edit)
@@ -359,12 +371,14 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
     typeOf: () => type,
     typeAt: name => (isEntry(name) ? type : undefined),
     shape: `/${type.shape ?? ''}`,
-    read: node =>
-      Object.fromEntries(
+    read: (node, hidden) => {
+      noteOtherKinds(node, '/', hidden)
+      return Object.fromEntries(
         namesIn(node, '/')
           .filter(name => entryOf(node, name) !== emptyNode)
-          .map(name => [name, type.read(childOf(node, `/${name}`))])
-      ),
+          .map(name => readPart(name, type, childOf(node, `/${name}`), hidden))
+      )
+    },
     write: (node, entries, edit) => {
       mustFit(kindOf(entries) === 'an object', 'an object', entries, edit)
       // An unchanged entry stays as it is. A changed one gets a fresh dot, so that it survives a
@@ -395,4 +409,18 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
 function entryOf(map: DotNode, name: string): DotNode {
   const entry = childOf(map, `/${name}`)
   return entry.values.length > 0 ? entry : emptyNode
+}
+
+/** Reads a record's field or a map's entry. The paths of the values that it hides get its name. */
+function readPart<Value>(
+  name: string,
+  type: DataType<Value>,
+  node: DotNode,
+  hidden: HiddenValue[] | undefined
+): readonly [string, Value] {
+  const earlier = hidden?.length
+  const value = type.read(node, hidden)
+  if (hidden !== undefined && hidden.length !== earlier)
+    for (const each of hidden.slice(earlier)) each.path = [name, ...each.path]
+  return [name, value]
 }

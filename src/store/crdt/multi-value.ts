@@ -17,6 +17,7 @@ import type {
   DotNode,
   Dotted,
   Edit,
+  HiddenValue,
   MultiValue
 } from '../api/data-types.ts'
 import { kindOf } from '../support/text.ts'
@@ -56,7 +57,7 @@ export function multiValue<Value>(type: DataType<Value>): DataType<MultiValue<Va
   return {
     ...register,
     needsDots: true,
-    read: node => read(type, node),
+    read: (node, hidden) => read(type, node, hidden),
     write: (node, field, edit) => write(register, node, field, edit),
     leafFits: (node, name) => {
       if (name === REGISTER_NODE)
@@ -72,11 +73,24 @@ const nameOf = (value: unknown): string => `+${sortedJson([value])}`
 const valueOf = (name: string): unknown => (parsed(name.slice(1)) as readonly unknown[])[0]
 const candidatesIn = (node: DotNode): readonly string[] =>
   [...node.children.keys()].filter(isCandidate)
+const storedIn = (node: DotNode): unknown =>
+  parsed(latest(childOf(node, REGISTER_NODE).values)?.[JSON_TEXT] ?? 'null')
 
-function read<Value>(type: DataType<Value>, node: DotNode): MultiValue<Value> {
-  const value = type.read(node)
+function read<Value>(
+  type: DataType<Value>,
+  node: DotNode,
+  hidden?: HiddenValue[]
+): MultiValue<Value> {
+  const value = type.read(node, hidden)
   const shown = nameOf(value)
-  const others = candidatesIn(node).filter(name => name !== shown && fits(type, valueOf(name)))
+  const others: string[] = []
+  for (const name of candidatesIn(node)) {
+    if (name === shown) continue
+    const stored = valueOf(name)
+    if (fits(type, stored)) others.push(name)
+    // The register has reported its own value already.
+    else if (!isSameJson(stored, storedIn(node))) hidden?.push({ path: [], stored })
+  }
   if (others.length === 0) return { value }
   const conflicts = [shown, ...others].map((name): ConcurrentValue<Value> => {
     const [, , wallTimeMs = 0, json = '0'] = latest(childOf(node, name).values) ?? []

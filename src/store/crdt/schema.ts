@@ -6,8 +6,9 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Item } from '../api/collections.ts'
-import type { DataType } from '../api/data-types.ts'
+import type { DataType, HiddenValue } from '../api/data-types.ts'
 import { newIssueOf, type Issue } from './added-issues.ts'
+import { issueOfHidden } from './hidden-values.ts'
 
 /**
  * A schema with `isAdvisory` reports issues on reads, but `validated` refuses no write for it. The
@@ -72,19 +73,21 @@ const stepLengthMax = 256
 
 /**
  * The `issues` that a read reports with this value. If the schema throws, that is reported as an
- * issue too, so that the entry can still be read.
+ * issue too, so that the entry can still be read. `hidden` has the stored values that `value` lacks.
  */
 export function shownIssues(
   schema: StandardSchemaV1 | undefined,
-  value: unknown
+  value: unknown,
+  hidden: readonly HiddenValue[] = []
 ): Pick<Item<unknown>, 'issues'> | undefined {
+  const issues = hidden.map(issueOfHidden)
   try {
-    const issues = issuesOf(schema, value).slice(0, issuesMax)
-    if (issues.length === 0) return undefined
-    return { issues: issues.map(({ path, message }) => ({ path, message })) }
+    for (const { path, message } of issuesOf(schema, value).slice(0, issuesMax))
+      issues.push({ path, message })
   } catch {
-    return { issues: [{ path: [], message: 'The schema has thrown, or is asynchronous.' }] }
+    issues.push({ path: [], message: 'The schema has thrown, or is asynchronous.' })
   }
+  return issues.length === 0 ? undefined : { issues: issues.slice(0, issuesMax) }
 }
 
 /** The error names only paths: a schema's messages may quote the value. */

@@ -20,7 +20,7 @@ import type {
   Item
 } from '../../api/collections.ts'
 import type { Conflicts } from '../../api/conflicts.ts'
-import type { DataType } from '../../api/data-types.ts'
+import type { DataType, HiddenValue } from '../../api/data-types.ts'
 import type { Remarks } from '../../api/remarks.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { withMissedMove } from '../../crdt/arrivals.ts'
@@ -200,10 +200,12 @@ export function dataTypeFormat<Value>(
     const move = siblings.find(({ isMove }) => isMove)
     return move && areOneEntry(stores) ? withMissedMove(store, Math.floor(move.wallTimeMs)) : store
   }
-  const valueOf = (store: DotStore): Value =>
-    store.version < version && upgrade !== undefined
-      ? validatedUpgrade(of, upgrade(of.read(store.root), store.version), store.version)
-      : of.read(store.root)
+  const valueOf = (store: DotStore, hidden?: HiddenValue[]): Value => {
+    const value = of.read(store.root, hidden)
+    return store.version < version && upgrade !== undefined
+      ? validatedUpgrade(of, upgrade(value, store.version), store.version)
+      : value
+  }
   /**
    * A sibling that `upgrade` cannot take is shown as it is, because the merge can be read without
    * it.
@@ -223,10 +225,10 @@ export function dataTypeFormat<Value>(
       : upgradeOf(of, store, valueOf(store), version)
   }
   const { converter, withOldChoice, writerOfResult } = oldLosersOf(of, version, upgrade)
-  const conflictsOf = (stored: DotStore): Conflicts<Value> | undefined => {
+  const conflictsOf = (stored: DotStore, hidden: HiddenValue[]): Conflicts<Value> | undefined => {
     if (!mayHaveConflicts(stored.root)) return undefined
     const store = upgraded(stored) ?? stored
-    return conflictsIn(of, store, converter(store), writerOfResult)
+    return conflictsIn(of, store, converter(store), writerOfResult, hidden)
   }
   /**
    * An update that changes nothing gets the very bytes of the only sibling, by which the caller sees
@@ -296,7 +298,8 @@ export function dataTypeFormat<Value>(
           onMoveTrace?.({ siblings, stores, merged: store })
         const isNewer = store.version > version
         if (isNewer) onNewerVersion?.(store.version)
-        const value = valueOf(store)
+        const hidden: HiddenValue[] = []
+        const value = valueOf(store, hidden)
         // An upgrade will change the counts of an older entry, so those are not tracked.
         const awaitsUpgrade = store.version < version && upgrade !== undefined
         if (counts !== undefined && !awaitsUpgrade) {
@@ -306,13 +309,13 @@ export function dataTypeFormat<Value>(
         fields?.track(store, 'read', value)
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         const lastChange = of.lastChange?.(store.root)
-        const conflicts = conflictsOf(store)
+        const conflicts = conflictsOf(store, hidden)
         return {
           value,
           values,
           ...(lastChange && { lastChange }),
           ...(conflicts && { conflicts }),
-          ...shownIssues(schema, value),
+          ...shownIssues(schema, value, hidden),
           ...(isNewer && { newerVersion: store.version })
         }
       }),

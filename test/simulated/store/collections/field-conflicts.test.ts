@@ -372,7 +372,7 @@ describe('on a ring', () => {
     await at(cem, async peer => {
       const costs = peer.collection('costs', { of })
       const { value, conflicts } = await costs.get('1')
-      const both: readonly Conflict[] = conflicts?.['a.b.c'] ?? []
+      const both: readonly Conflict[] = conflictsByField(conflicts).flat()
       expect(withWinners(value, conflictsByField(conflicts))).toEqual([values[1]])
       await expect(resolveConflicts(costs, '1', both, { value: 'y' })).rejects.toMatchObject({
         code: 'ERR_OPTIONS'
@@ -402,4 +402,26 @@ describe('on a ring', () => {
       expect((await costs.get('1')).conflicts).toBeUndefined()
     })
   })
+})
+
+test('two fields whose keys have dots get a name each, and are resolved one by one', async () => {
+  const notes = (peer: Peer) => peer.collection('notes', { of: map(map(text())) })
+  const { at, part, meet } = await onRing()
+  part()
+  for (const [who, word] of ['Ada', 'Ben'].entries())
+    await at(who, peer => notes(peer).put('1', { 'a.b': { c: word, d: word }, a: { 'b.c': word } }))
+  await meet()
+  const item = await at(cem, peer => notes(peer).get('1'))
+  expect(losersOf(item)).toEqual({
+    '["a.b","c"]': ['Ada'],
+    '["a","b.c"]': ['Ada'],
+    'a.b.d': ['Ada']
+  })
+  const { value, conflicts } = await at(cem, async peer => {
+    for (const ofField of Object.values(item.conflicts ?? {}))
+      await resolveConflicts(notes(peer), '1', ofField, { value: 'Ada' })
+    return notes(peer).get('1')
+  })
+  expect(value).toEqual({ 'a.b': { c: 'Ada', d: 'Ada' }, a: { 'b.c': 'Ada' } })
+  expect(conflicts).toBeUndefined()
 })
