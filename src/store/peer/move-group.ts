@@ -77,6 +77,9 @@ async function freezeAndMerge(old: Peer, to: Peer): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
       await oldEngine.call('freeze', {})
+      // The old storage's unsent edits must still count as made on this device.
+      const epochs = await oldEngine.call('ownEpochs', {})
+      await PublicPeer.internalsOf(to).engineLink.call('adoptEpochs', {}, epochs)
       await to.import(renamed(old.export(), to.cluster))
       return
     } catch (error) {

@@ -79,11 +79,17 @@ export class SignedCards implements CardSigning {
   /**
    * Writes those of this device's cards that the directory lacks in signed form. That signs a card
    * of an earlier visit, and puts back a card that another member has replaced or deleted.
+   *
+   * Only a card that this replica has written counts, and not the early card of a first visit
+   * (`../joining.ts`). The cards' writers tell which replicas belong to members
+   * (`../edits/member-dots.ts`).
    */
   async keep(peer: Peer, group: KnownGroup, link: Invite, cards: readonly Card[]): Promise<void> {
     const entries = await currentEntries(peer, { ...group, invite: link })
     const own = entries
-      .flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
+      .flatMap(({ siblings }) => siblings)
+      .filter(({ writerReplica }) => writerReplica === peer.replicaId)
+      .flatMap(({ text }) => parsed(text, isCard) ?? [])
       .filter(({ device }) => device === peer.peerId)
     // Safari's signatures are randomized, so a stored signature is verified, and not compared.
     const verify = this.#verifier()

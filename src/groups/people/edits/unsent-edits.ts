@@ -14,9 +14,10 @@
  */
 import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { writerOf } from '../../../dynamo/core/identifiers.ts'
+import { epochOf, writerOf, type PeerId } from '../../../dynamo/core/identifiers.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
-import { formatDot } from '../../../dynamo/core/versions/dot.ts'
+import { backupDot } from '../../../dynamo/core/versions/client-dots.ts'
+import { compareDots, formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { recordHashBytes } from '../../../dynamo/core/versions/record-hash.ts'
 import { maximalSiblings, type Sibling } from '../../../dynamo/core/versions/record.ts'
@@ -36,7 +37,6 @@ import {
   receiptList,
   type MissingEdit
 } from './accept-edits.ts'
-import { directoryList } from '../cards/directory.ts'
 import { editIdOf, isReserved, type StoredEdit } from '../formats/edits-file.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { groupWithId, membershipOf } from '../records/membership.ts'
@@ -160,12 +160,9 @@ async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly Store
   const rows = await PublicPeer.internalsOf(peer).engineLink.call('mailboxRows', {})
   const uploaded = uploadedEntriesIn(trustsUploads ? rows : undefined)
   const entries = await replicaEntries(peer)
-  const otherWriters = otherWritersIn(entries.values(), peer.peerId)
-  otherWriters.delete(peer.replicaId)
+  const isOwnEdit = await ownEditTest(peer, entries.values())
   return [...entries].flatMap(([place, { key, record }]) => {
-    const own = maximalSiblings(record).filter(
-      ({ request }) => !otherWriters.has(writerOf(request))
-    )
+    const own = maximalSiblings(record).filter(isOwnEdit)
     if (own.length === 0 || (key !== undefined && (isReserved(key) || isAddress(key)))) return []
     const version = toMapKey(fromHex(place) as Uint8Array) + toMapKey(recordHashBytes(record))
     const isSettled = uploaded.isSettled.get(version)
@@ -177,26 +174,37 @@ async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly Store
 }
 
 /**
- * Returns the replica ids of all writers that are not this device. The caller takes every other
- * write for this device's own. It has to work by elimination, because a storage gets a new replica
- * id when it is restored, and the device has no list of its earlier ids.
+ * Resolves to a predicate for the edits that were made on this device. A request id alone cannot
+ * tell: an app may choose any id, and a restored storage has made edits under an earlier replica id.
+ * So the write's dot decides. It has an epoch of this device (`store/peer/service/own-epochs.ts`),
+ * or it stands in for the dot of a write that is still in the outbox.
  *
- * The other writers are found in two lists. Each device writes a *card*, which names its person, so
- * the writers of other devices' cards are collected. An edit that an owner has accepted has the
- * same writer id as its *receipt*, the item that records the acceptance. So the writers of all
- * receipts are collected too.
+ * An edit that this device has accepted from a removed person is not its own.
  */
-function otherWritersIn(entries: Iterable<ReplicaEntry>, ownDevice: string): Set<string> {
+async function ownEditTest(
+  peer: Peer,
+  entries: Iterable<ReplicaEntry>
+): Promise<(sibling: Sibling) => boolean> {
+  const ranges = await PublicPeer.internalsOf(peer).engineLink.call('ownEpochs', {})
+  const accepted = acceptedWritersIn(entries)
+  return ({ request, dot }) => {
+    if (writerOf(request) === peer.replicaId) return true
+    if (accepted.has(writerOf(request))) return false
+    const epoch = epochOf(dot.actor)
+    return (
+      ranges.some(([first, last]) => first <= epoch && epoch <= last) ||
+      compareDots(dot, backupDot(peer.peerId as PeerId, request)) === 0
+    )
+  }
+}
+
+/** An accepted edit has the same writer id as its *receipt*, the item that records the acceptance. */
+function acceptedWritersIn(entries: Iterable<ReplicaEntry>): ReadonlySet<string> {
   const writers = new Set<string>()
   for (const { key, record } of entries) {
-    const [list, item] = (key && partsOf(key)) ?? []
-    if (list === undefined || item === undefined) continue
-    // A card's item is `LINK DEVICE PERSON`.
-    const [, device = ownDevice] = textOf(item)?.split(' ') ?? []
-    const isOthersCard = textOf(list) === directoryList && device !== ownDevice
-    if (!isOthersCard && textOf(list) !== receiptList) continue
-    for (const { request } of record.siblings.flatMap(each => [each, ...each.superseded]))
-      writers.add(writerOf(request))
+    const [list] = (key && partsOf(key)) ?? []
+    if (list === undefined || textOf(list) !== receiptList) continue
+    for (const { request } of record.siblings) writers.add(writerOf(request))
   }
   return writers
 }

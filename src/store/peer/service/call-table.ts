@@ -80,6 +80,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   forget: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   freeze: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   mailboxRows: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  ownEpochs: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  adoptEpochs: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   join: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
   cutNetwork: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
   setMailboxErased: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },

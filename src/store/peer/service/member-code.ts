@@ -24,6 +24,7 @@ import { freeze } from './freeze.ts'
 import { heldCall } from './held-call.ts'
 import { relabel } from './relabel.ts'
 import { resolveDuplicate } from './new-identity.ts'
+import { adoptEpochs, ownEpochs } from './own-epochs.ts'
 import { mailboxRows } from './mailbox-rows.ts'
 
 const code = {
@@ -41,6 +42,8 @@ const code = {
   resolveDuplicate,
   freeze,
   mailboxRows,
+  ownEpochs,
+  adoptEpochs,
   relabel,
   heldCall,
   evict,

@@ -52,6 +52,7 @@ import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
 import type { GroupState } from '../../api/group.ts'
 import { followGroup } from './group.ts'
+import type { EpochRange } from './own-epochs.ts'
 
 /** Whoever makes a call. */
 export interface Caller {
@@ -290,6 +291,11 @@ export function serviceOf(peer: Lifecycle) {
     },
     /** Reads the rows that this device has stored about its group's mailboxes. */
     mailboxRows: async (_caller: Caller) => peer.memberCode?.mailboxRows(running()),
+    /** Reads the epochs by which this device's own writes are known (`own-epochs.ts`). */
+    ownEpochs: async (_caller: Caller) => (await peer.memberCode?.ownEpochs(running())) ?? [],
+    adoptEpochs: async (_caller: Caller, ranges: readonly EpochRange[]) => {
+      await peer.memberCode?.adoptEpochs(running(), ranges)
+    },
     /** A tab registers its other unsent work, such as files (`../../api/parts.ts`). */
     offerParts: ({ back, signal }: AskedCaller<PartsQuestion, readonly PartCount[]>) => {
       peer.tabsWithParts.add(back)

@@ -17,6 +17,7 @@ import {
 import { linkIdOf, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { SignedCards } from '../../../../src/groups/people/cards/signed-cards.ts'
+import { sendEarlyCard } from '../../../../src/groups/people/joining.ts'
 import { flat, idOf, namesAt, relayUrl } from './flat.ts'
 
 /** WebCrypto answers in real time, so a simulation signs with the library. */
@@ -185,4 +186,21 @@ test('a malformed card changes nothing', async () => {
   await forge(cardOf({ person: idOf(ben), name: late('Fool'), signature: 'no signature' }))
   await seenBy(ada)
   expect(await namesAt(ada)).toEqual(['Ada', 'Ben', 'Cy'])
+})
+
+test("a newcomer's peer writes a card although her early card has arrived", async () => {
+  const { world, invite } = await flat()
+  const dee = world.newDevice()
+  dee.signedCards = newSignedCards()
+  dee.add(invite)
+  const peer = await dee.storages.open(invite)
+  await world.settled(sendEarlyCard(dee.app.host, dee.group, peer.peerId))
+  await world.cluster.run(120_000)
+  const writers = async () =>
+    (await world.settled(allEntries(peer)))
+      .filter(({ itemText }) => itemText?.includes(peer.peerId))
+      .flatMap(({ siblings }) => siblings.map(({ writerReplica }) => writerReplica))
+  expect(await writers()).toHaveLength(1)
+  await world.settled(dee.person.announce(dee.group.id, peer))
+  expect(await writers()).toContain(peer.replicaId)
 })

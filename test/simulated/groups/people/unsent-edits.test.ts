@@ -23,6 +23,7 @@ import { listingAt, Register } from '../../../../src/groups/people/formats/regis
 import { movedAside } from '../../../../src/groups/people/records/set-aside.ts'
 import { hasSetAsideEdits } from '../../../../src/groups/people/edits/unsent-edits.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
+import { afterMeeting } from '../../../../src/store/peer/left-links.ts'
 import { flat, idOf, relayUrl } from './flat.ts'
 
 const hourMs = 3_600_000
@@ -395,3 +396,52 @@ test.for([false, true])(
     expect(itemsIn((await unsent(ben)).edits)).toEqual([])
   }
 )
+
+test('only her own edits are listed, whoever has a card and whatever the request ids are', async () => {
+  const { world, ada, ben, cy, invite, remove, at, offline, unsent } = await story()
+  const withId = (item: string, requestId: string) => (peer: Peer) =>
+    peer.put(['items', item], null, item, { ...savedHere, requestId })
+  // A page that knows nothing of people writes no card.
+  const page = await world.newPlainPage().open(invite)
+  await world.add(page, 'of a page')
+  await world.cluster.run(visitMs)
+  await at(ben, withId('of Ben', 'b'.repeat(32)))
+  const bensReplica = await at(ben, async peer => peer.replicaId)
+  expect(await world.visit(cy)).toEqual(['of Ben', 'of a page'])
+  await offline(async peer => {
+    await write('milk', 'milk')(peer)
+    await withId('eggs', 'c'.repeat(32))(peer)
+    await withId('jam', bensReplica + 'c'.repeat(16))(peer)
+  })
+  await remove(cy)
+  await world.visit(cy)
+  // A new invitation makes her device trust no upload.
+  cy.records.groups = [movedAside(cy.group, ada.group.invite)]
+  await world.offline(cy)
+  expect(itemsIn(cy.group.setAsideEdits?.map(each => shownEdit(each)) ?? []).toSorted()).toEqual([
+    'eggs',
+    'jam',
+    'milk'
+  ])
+  await world.closeAll(1000)
+  await world.visit(cy)
+  expect((await unsent()).edits).toHaveLength(3)
+})
+
+test('an edit is listed that a second storage of the device has brought along', async () => {
+  const { world, ada, cy, remove, offline, unsent } = await story()
+  await world.settled(ada.person.replaceLink(ada.group.id))
+  await world.visit(ada)
+  await world.visit(cy)
+  // Cy has also opened the new link by itself, which has given her a second record and storage.
+  const first = cy.group
+  cy.records.groups = []
+  cy.add(ada.group.invite)
+  await world.visit(cy)
+  await offline(write('milk', 'milk'))
+  cy.records.groups = [{ ...first, movingFrom: afterMeeting(first, cy.group) }]
+  await offline(async () => undefined)
+  await remove(cy)
+  await world.visit(cy)
+  expect(itemsIn((await unsent()).edits)).toEqual(['milk'])
+})
