@@ -125,6 +125,12 @@ export interface PeerEvents {
    */
   'collection:newer': { readonly collection: string; readonly newerVersion: number }
   /**
+   * A read has met a write that may be concurrent with a `moveEntry` from this id, such as a second
+   * move. Collections with a codec listen to it, and repair the entry. An app need do nothing.
+   * `dots` are those of the id's siblings.
+   */
+  'move:contested': { readonly list: string; readonly id: string; readonly dots: readonly string[] }
+  /**
    * A stored row was found damaged, by a read or by a slow scrub that reads a million keys in a week.
    * It counts as lost, and the other owners refill it.
    */

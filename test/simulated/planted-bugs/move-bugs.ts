@@ -13,6 +13,14 @@ export const moveBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/store/collections/move-histories.test.ts'
   },
   {
+    name: 'next-entry-of-an-id-is-the-moved-one',
+    breaks: "a codec's late edit goes to another entry that has taken the id on its way",
+    file: 'store/peer/collections/codec-entries.ts',
+    find: 'if (isDeparture(request) && request !== sibling.request) lives.push([])',
+    replace: 'if (isDeparture(request) && request === sibling.request) lives.push([])',
+    foundBy: 'simulated/store/collections/codec-moves.test.ts'
+  },
+  {
     name: 'stray-borrows-rights',
     breaks: "a reader forwards another user's edit to a list that its writer may not write",
     file: 'store/peer/collections/repair-rights.ts',

@@ -176,6 +176,8 @@ export const editedEntriesMax = 10_000
 export const moveFollowedMs: number = 90 * 24 * 3_600_000
 /** Moves from one id whose destinations are remembered. An edit follows no earlier one. */
 export const forwardingPlacesMax = 16
+/** Moves of a codec's value from one id whose writes are remembered. Each takes about 200 bytes. */
+export const codecMovesMax = 8
 /**
  * Counters whose counts a page or process remembers after it has read or deleted them. Say that Ada
  * deletes a counter of 3 and puts it back, while Ben raises it to 5 offline. Her page writes the

@@ -386,6 +386,7 @@ export class Collections {
       this.#codecUndo.of([list, id], toRead(id), plain(definition.codec), () => editor.nowMs)
     )
     this.#definitions.set(list, definition)
+    strays.listenToContests(other => 'codec' in (this.definitionOf(other) ?? {}))
     const encode = (value: unknown, before?: () => unknown): Uint8Array =>
       plain(definition.codec).encode(validated(definition.schema, value as Value, before))
     return {

@@ -77,7 +77,7 @@ export function routeOf(from: Place, to: Place, hasChange: boolean): MoveRoute {
   const keepsShape =
     collectionOf(from) === collectionOf(to) ||
     (isOfCodec ? !hasChange : hasAllFields(typeOf(to), typeOf(from)))
-  return { from: pathOf(from), to: pathOf(to), isOfCodec, keepsShape }
+  return { from: pathOf(from), to: pathOf(to), isOfCodec, keepsShape, hasChange }
 }
 
 /** The destination's format, with its encryption and its check, whose `write` stores the entry. */

@@ -36,6 +36,8 @@ export interface RepairWrite {
   readonly expiresAtMs?: number
   /** Only for a delete: where the entry is now. The delete leaves the traces of a move. */
   readonly movesTo?: EntryPath
+  /** With a codec: the request id of a value of this entry at `movesTo`. */
+  readonly joins?: string
   /**
    * True if the write must not supersede a move's tombstone at this key. The entry here may itself
    * have missed a move, and readers find that out by the tombstone.

@@ -89,7 +89,7 @@ export class Reunion {
       const address = await this.#read([addressListOf(list), id])
       if (siblings === undefined || address === undefined) return undefined
       const options = this.#dependencies.collections.definitionOf(list)
-      const sources = options ? await this.#addSite(sites, path, options, siblings) : []
+      const sources = options ? await this.#addSite(sites, path, options, siblings, address) : []
       for (const next of [...placesIn(address), ...sources])
         if (paths.size < sitesMax) paths.set(JSON.stringify(next), next)
     }
@@ -101,7 +101,8 @@ export class Reunion {
     sites: Sites,
     path: EntryPath,
     options: Definition,
-    siblings: Siblings
+    siblings: Siblings,
+    address: Siblings
   ): Promise<readonly EntryPath[]> {
     const { collections, engineLink } = this.#dependencies
     const [list, id] = path
@@ -111,14 +112,15 @@ export class Reunion {
     // the dots of this device's own writes. A sibling that has gone between the two reads is
     // missing from `stored`, so under access rules it is not forwarded.
     const request = checkRequestOptions(engineLink.options, 'get', undefined)
-    const { stored = [], ownDots = [] } = hasValue(siblings)
-      ? await engineLink.call('siblings', {}, key, request)
-      : {}
+    const { stored = [], ownDots = [] } =
+      hasValue(siblings) || (!('of' in options) && siblings.length > 0)
+        ? await engineLink.call('siblings', {}, key, request)
+        : {}
     const inner = 'of' in options ? dataTypeFormat(options) : codecFormat(options)
     const format = collections.formats(list, options, () => inner)(id)
     const site = { path, list, siblings, stored, ownDots, format, mayWrite }
     if (!('of' in options)) {
-      sites.ofCodecs.push({ ...site, options })
+      sites.ofCodecs.push({ ...site, options, address })
       return []
     }
     sites.ofDataTypes.push({ ...site, options })
@@ -160,11 +162,11 @@ export class Reunion {
   }
 }
 
-function batchKeyOf({ site, movesTo }: RepairWrite): BatchKey {
+function batchKeyOf({ site, movesTo, joins }: RepairWrite): BatchKey {
   const isOfCodec = !('of' in site.options)
   return {
     key: keyBytes(entryKey(...site.path)),
     waitPolicy: 'always',
-    route: movesTo && { from: site.path, to: movesTo, isOfCodec, keepsShape: true }
+    route: movesTo && { from: site.path, to: movesTo, isOfCodec, keepsShape: true, joins }
   }
 }

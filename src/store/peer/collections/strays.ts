@@ -28,6 +28,8 @@ export interface Sighting {
 export type Outcome = 'reunited' | 'nothing' | 'unknown' | 'refused'
 type Reunite = (paths: readonly EntryPath[]) => Promise<Outcome>
 
+type StraysLink = Pick<EngineLink, 'clock' | 'stopped' | 'events' | 'listen' | 'options'>
+
 interface Suspect {
   /**
    * The dots of the siblings that have made the entry a suspect. It is empty if the sign was found
@@ -44,7 +46,7 @@ const delayMs = { first: 250, growth: 4, last: 64_000, quiet: 600_000 } as const
 const dotsOf = (siblings: readonly SiblingInfo[]): string => siblings.map(({ dot }) => dot).join()
 
 export class Strays {
-  readonly #engineLink: Pick<EngineLink, 'clock' | 'stopped'>
+  readonly #engineLink: StraysLink
   readonly #reunite: Reunite
   readonly #suspects = new RecentMap<string, Suspect>(editedEntriesMax)
   /**
@@ -56,8 +58,9 @@ export class Strays {
   readonly #timers = new Set<() => void>()
   /** Attempts run one at a time, so that a list full of suspects leaves room for the app's calls. */
   #lastAttempt: Promise<unknown> = Promise.resolve()
+  #isListening = false
 
-  constructor(engineLink: Pick<EngineLink, 'clock' | 'stopped'>, reunite: Reunite) {
+  constructor(engineLink: StraysLink, reunite: Reunite) {
     this.#engineLink = engineLink
     this.#reunite = reunite
     engineLink.stopped.subscribe(reason => {
@@ -86,6 +89,20 @@ export class Strays {
       return format.read(siblings)
     }
     return { ...format, read }
+  }
+
+  /**
+   * From now on, suspects each entry of a codec of which the running peer reports a contested move
+   * (`../../sync/requests/departures.ts`). Under access rules, no repair could follow from that.
+   */
+  listenToContests(isOfCodec: (list: string) => boolean): void {
+    const engineLink = this.#engineLink
+    if (this.#isListening || engineLink.options.authorities.length > 0) return
+    this.#isListening = true
+    engineLink.events.addEventListener('move:contested', ({ detail: { list, id, dots } }) => {
+      if (isOfCodec(list)) this.#suspect([[list, id]], dots.join())
+    })
+    engineLink.listen('move:contested')
   }
 
   /**

@@ -18,7 +18,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { moveFollowedMs, outboxInFlightMax } from '../../../dynamo/core/limits.ts'
-import { placesIn } from '../../../dynamo/core/move-traces.ts'
+import { keyAt } from '../../../dynamo/core/move-traces.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -35,8 +35,7 @@ import type { CallRecord } from '../outbox/taken-calls.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../support/wait.ts'
-import { utf8 } from '../../support/text.ts'
-import { tracesOf, type MoveRoute } from './departures.ts'
+import { addressValue, tracesOf, type MoveRoute, type MoveWrites } from './departures.ts'
 import type { WaitPolicy } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
@@ -176,6 +175,7 @@ export class Batches {
     const leftOut = new Set(
       laterCalls.map(({ overwritten }) => overwritten && toMapKey(overwritten))
     )
+    const moves: { key: Uint8Array; round: UpdateRound; source: Omit<MoveWrites, 'put'> }[] = []
     const slice = new TimeSlice(run.clock)
     // The reads below wait for the owners while the batch holds all its locks. Another write may
     // *hurry* the read of its key, which then stops waiting. That write gets the lock only when all
@@ -234,8 +234,17 @@ export class Batches {
           made.writes.push({ ...write, expiresAtMs: traces[index]?.tombstone ?? write.expiresAtMs })
           if (route === undefined || address === undefined) continue
           const round = this.#roundFor(address, readings[page.length + index], request)
-          made.writes.push(this.#addressWrite(address.key, round, route, rounds[index]?.siblings))
+          const source = { route, siblings: rounds[index]?.siblings ?? [], tombstone: write }
+          moves.push({ key: address.key, round, source })
         }
+      }
+      if (moves.length === 0) return made
+      // An address names the write at the destination, which may be in a later page than the source.
+      const writeOfKey = new Map(made.writes.map(write => [toMapKey(write.key), write]))
+      for (const { key, round, source } of moves) {
+        const destination = keyAt(source.route.to)
+        const put = destination && writeOfKey.get(toMapKey(destination))
+        made.writes.push(this.#addressWrite(key, round, { ...source, put }))
       }
       return made
     } finally {
@@ -282,18 +291,13 @@ export class Batches {
     return plannedAsWrite(key, { ...planned, seen: seenByPut }, false)
   }
 
-  #addressWrite(
-    key: Uint8Array,
-    { siblings, plan }: UpdateRound,
-    { to }: MoveRoute,
-    moved: readonly SiblingInfo[] = []
-  ): Write {
-    const value = utf8(JSON.stringify(placesIn(siblings, to)))
+  #addressWrite(key: Uint8Array, { siblings, plan }: UpdateRound, move: MoveWrites): Write {
     // The address expires `moveFollowedMs` from now. If Ada's clock has jumped back by a year while
     // she was offline, it would be expired when it reaches the owners. So the present time is taken
     // to be no earlier than the writes of the entry that she moves.
-    const nowMs = Math.max(serversMs(this.#dependencies.run), ...moved.map(each => each.wallTimeMs))
-    const expiresAtMs = Math.floor(nowMs) + moveFollowedMs
+    const movedMs = move.siblings.map(({ wallTimeMs }) => wallTimeMs)
+    const nowMs = Math.floor(Math.max(serversMs(this.#dependencies.run), ...movedMs))
+    const [value, expiresAtMs] = [addressValue(siblings, move, nowMs), nowMs + moveFollowedMs]
     return this.#writeOf(key, { ...plan, base: undefined, value, expiresAtMs })
   }
 

@@ -18,11 +18,24 @@ import {
   codecMoveMissedBy,
   keyAt,
   moveTombstone,
+  placesIn,
   type EntryPath
 } from '../../../dynamo/core/move-traces.ts'
 import { counterOf, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
-import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import {
+  maximalSiblings,
+  type Sibling,
+  type SupersededWrite,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
 import type { Run } from '../../engine/driver/run.ts'
+import { codecMovesIn } from '../../../dynamo/core/codec-moves.ts'
+import { requestOf } from '../../../dynamo/core/identifiers.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import type { Write } from '../outbox/entry.ts'
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 
 export interface MoveRoute {
   readonly from: EntryPath
@@ -33,6 +46,10 @@ export interface MoveRoute {
    * False if the destination may be unable to store a late edit, as when its type lacks a field.
    */
   readonly keepsShape: boolean
+  /** True if the caller has given a change. */
+  readonly hasChange?: boolean
+  /** Only for the repair of a codec's value (`CodecMove.joins`). */
+  readonly joins?: string | undefined
 }
 
 export interface Traces {
@@ -81,6 +98,74 @@ function staysWithSameUsers(
 }
 
 const firstScopeOf = ([list]: EntryPath): string | undefined => /:(?:\\.|[^:])*/.exec(list)?.[0]
+
+/** The writes of a move, once its batch has made them. */
+export interface MoveWrites {
+  readonly route: MoveRoute
+  /** The siblings that were read at the source. */
+  readonly siblings: readonly SiblingInfo[]
+  readonly tombstone: Write
+  readonly put: Write | undefined
+}
+
+/** Returns the new value of a forwarding address, whose present siblings are `address`. */
+export function addressValue(
+  address: readonly SiblingInfo[],
+  { route, siblings, tombstone, put }: MoveWrites,
+  atMs: number
+): Uint8Array {
+  const places = placesIn(address, route.to)
+  if (!route.isOfCodec) return utf8(JSON.stringify(places))
+  // A repair deletes only some of the siblings.
+  const taken = siblings.filter(
+    ({ value, requestId }) =>
+      value !== undefined && tombstone.seen.writes.some(({ request }) => request === requestId)
+  )
+  const move = {
+    to: route.to,
+    atMs,
+    took: taken.map(({ requestId }) => requestId),
+    tombstone: tombstone.request,
+    put: put?.request,
+    takenTime: route.hasChange ? undefined : Math.max(0, ...taken.map(each => each.hybridTime)),
+    joins: route.joins
+  }
+  return utf8(JSON.stringify([...places, ...codecMovesIn(address, move)]))
+}
+
+/**
+ * Call this with each record that is read. It tells the tabs of a write that is concurrent with the
+ * move of a codec's value, so that they look for a second copy (`peer/collections/strays.ts`). They
+ * cannot see that themselves. If Ada and Ben have both moved an entry, its source has only their two
+ * tombstones, and a list leaves such a key out.
+ */
+export function reportContestedMove(
+  { events }: Pick<Run, 'events'>,
+  key: Uint8Array,
+  record: WholeRecord
+): void {
+  if (record.siblings.length < 2 || !events.hears('move:contested')) return
+  const siblings = maximalSiblings(record)
+  const isContested = (each: Sibling): boolean =>
+    each.value === undefined
+      ? each.expiresAtMs === moveTombstone.ofCodec
+      : siblings.some(other => other.value !== undefined && hasMissedDelete(each, other))
+  if (siblings.length < 2 || !siblings.some(isContested)) return
+  const [list, id] = partsOf(key)?.map(part => textOf(part)) ?? []
+  const dots = siblings.map(({ dot }) => formatDot(dot))
+  if (list !== undefined && id !== undefined) events.emit('move:contested', { list, id, dots })
+}
+
+/**
+ * True if `other` has superseded a delete that `edit` has not seen. Ada may have moved the entry, and
+ * then used its id again. Her new entry has replaced the tombstone, and keeps only its request id.
+ */
+function hasMissedDelete(edit: Sibling, other: Sibling): boolean {
+  const isUnseenDelete = ({ request }: SupersededWrite): boolean =>
+    request === requestOf(request, undefined) &&
+    edit.superseded.every(seen => seen.request !== request)
+  return other.superseded.some(isUnseenDelete)
+}
 
 /**
  * After this many writes, a move's tombstone is no longer spared (`withoutMissedMove`). A context

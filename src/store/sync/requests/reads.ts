@@ -29,10 +29,11 @@ import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
 import { hasValue } from '../local/stored-view.ts'
+import { reportContestedMove } from './departures.ts'
 
 type ReadDependencies = Pick<
   Run,
-  'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'
+  'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options' | 'events'
 >
 
 /**
@@ -174,6 +175,7 @@ export class Reads {
         : mergeRecords(answer.record, answer.hintedCopy)
     const withWatched =
       outcome.status === 'ok' && from === 'owners' ? this.#view.applyAnswer(key, answer) : confirmed
+    reportContestedMove(this.#dependencies, key, withWatched)
     return {
       from,
       ...outcome,

@@ -35,6 +35,7 @@ import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
 import { withHiddenWritesNamed } from '../local/hidden-writes.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'
 import type { WatchedPeer } from './watched-peer.ts'
+import { reportContestedMove } from '../requests/departures.ts'
 
 /** The longest timer for an expiry. Expiries are in wall time, which may jump. */
 const reviewEveryMs = 30_000
@@ -278,6 +279,7 @@ export class WatchedItems {
     const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#dependencies
     const { name, key, record, sourceRecord = emptyRecord } = item
     const shown = peer.view.stored.shown(key, record)
+    reportContestedMove(peer.run, key, record)
     const isMismatched =
       (hasValue(record) || hasValue(sourceRecord)) && !isSameState(record, sourceRecord)
     mismatchChanged(name, isMismatched)

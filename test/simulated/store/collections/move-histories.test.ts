@@ -12,7 +12,11 @@ const stories: Record<string, Story> = {
     acts: [...edits, 'note', 'clock'],
     hasArchive: true
   },
-  'of a codec': { acts: ['note', 'note', 'move', 'link', 'link', 'crash'], hasCodec: true }
+  'of a codec': { acts: ['note', 'note', 'move', 'link', 'link', 'crash'], hasCodec: true },
+  'of a codec, with many moves': {
+    acts: ['note', 'note', 'move', 'move', 'move', 'move', 'link', 'link'],
+    hasCodec: true
+  }
 }
 /** Every third seed encrypts. */
 const seeds = Array.from({ length: isLong ? 60 : 3 }, (_, index) => index + 1)

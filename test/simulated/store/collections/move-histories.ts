@@ -66,7 +66,7 @@ export interface Story {
   readonly sharesId?: true
   /** The list "c" is in another collection, whose type lacks the hours. */
   readonly hasArchive?: true
-  /** The entries are JSON. Two moves to different lists would double one, so only one device moves. */
+  /** The entries are JSON. Under access rules two moves would double one, so only one device moves. */
   readonly hasCodec?: true
 }
 
@@ -106,11 +106,18 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const { cluster, devices } = await worldOf(topology, seed)
   const sealed = <Inner extends Parameters<typeof encrypted>[0]>(inner: Inner) =>
     seed % 3 === 0 ? encrypted(inner, keys) : inner
+  const hasOneMover = story.hasCodec === true && topology === 'clients'
   const isArchive = (name: string): boolean => story.hasArchive === true && name === 'c'
+  /** The notes that the codec's merge got last. A write may get more of them than a look before it. */
+  let merged: readonly string[] = []
+  const merge = (cards: readonly Card[]): Card => {
+    merged = cards.map(({ note }) => note)
+    return byNote(cards)
+  }
   // The calls that a story makes of a codec or of the archive are those of this type.
   const listAt = (peer: Peer, name: string) =>
     (story.hasCodec
-      ? peer.collection('u', { codec: sealed(json<Card>()), merge: byNote })
+      ? peer.collection('u', { codec: sealed(json<Card>()), merge })
       : isArchive(name)
         ? peer.collection('u/archive', { of: sealed(archived) })
         : peer.collection('u', { of: sealed(card) })
@@ -166,19 +173,24 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   await settle(1)
 
   type Shown = Awaited<ReturnType<typeof look>>
-  const move = async (peer: Peer, shown: Shown, { list, id, value, notes }: Shown[number]) => {
+  const move = async (peer: Peer, shown: Shown, { list, id, value }: Shown[number]) => {
     const [from, { tag }] = [listAt(peer, list), value]
-    // With a codec, the move of a copy that waits for its repair is such a second move.
-    if (story.hasCodec && shown.filter(each => each.value.tag === tag).length > 1) return
+    // The move of a copy that waits for its repair would be a second move.
+    if (hasOneMover && shown.filter(each => each.value.tag === tag).length > 1) return
     const to = pick(lists.filter(each => each !== list))
     const newId = story.sharesId ? id : tag + pick(['', '', '2'])
     log.push(`  to ${to}/${newId}`)
-    const change = story.hasArchive && ((old: Card) => fitted(old, to))
+    let mergedAway: readonly string[] = []
+    const noting = (old: Card): Card => {
+      mergedAway = merged.filter(note => note !== old.note)
+      return old
+    }
+    const change = story.hasCodec ? noting : story.hasArchive && ((old: Card) => fitted(old, to))
     if (!(await moveEntry(from, id, { to: listAt(peer, to), newId, change })).isMoved) return
     moves++
     contests.noteMove(tag, list + id, to + newId)
     // The move of a codec's value takes the merge of its siblings along, as an update would.
-    if (story.hasCodec) for (const each of notes) if (each !== value.note) owed.delete(each)
+    for (const each of mergedAway) owed.delete(each)
   }
 
   const write = async (peer: Peer, act: Act, note: string): Promise<void> => {
@@ -196,11 +208,16 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       if (await from.update(id, old => old && { ...old, hours: old.hours + 1 }))
         hours.set(tag, (hours.get(tag) ?? 0) + 1)
     } else if (act === 'note' || act === 'put') {
+      let replaced = notes
+      const change = (old: Card | undefined): Card | undefined => {
+        if (story.hasCodec) replaced = merged
+        return old && { ...old, note }
+      }
       const written = await (act === 'put'
         ? from.put(id, { ...value, note })
-        : from.update(id, old => old && { ...old, note }))
+        : from.update(id, change))
       if (written === undefined) return
-      for (const each of notes) owed.delete(each)
+      for (const each of replaced) owed.delete(each)
       owed.add(note)
     } else {
       await from.delete(id)
@@ -213,7 +230,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const offline = new Set<PeerId>()
   for (let step = 0; step < 24; step++) {
     const [drawn, act] = [pick(devices), opening[step] ?? pick(story.acts)]
-    const device = story.hasCodec && act === 'move' ? devices[0] : drawn
+    const device = hasOneMover && act === 'move' ? devices[0] : drawn
     log.push(`${devices.indexOf(device)} ${act} n${step}`)
     if (act === 'link') {
       if (!offline.delete(device)) offline.add(device)

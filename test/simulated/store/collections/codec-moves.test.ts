@@ -1,0 +1,137 @@
+/** Without access rules, a codec's value that two devices have moved ends in one list. */
+import { describe, expect, test } from 'vitest'
+import { supersededWritesMax } from '../../../../src/dynamo/core/limits.ts'
+import { encrypted, json, moveEntry, type Peer } from '../../../../src/entry/public.ts'
+import { worldOf } from './move-histories.ts'
+
+const lists = ['new', 'March', 'paid'] as const
+type List = (typeof lists)[number]
+type Act = (peer: Peer) => Promise<unknown>
+
+const joined = (notes: readonly string[]) => notes.toSorted().join(' | ')
+
+describe.each([
+  ['a group', json<string>(), 'last-write-wins'],
+  ['a ring', encrypted(json<string>(), [{ id: 'k', key: new Uint8Array(32).fill(7) }]), joined]
+] as const)('in %s', (topology, codec, merge) => {
+  const notes = (peer: Peer, list: List) => peer.collection('u', { codec, merge }).in(list)
+  const move = (from: List, to: List, change?: (note: string) => string) => (peer: Peer) =>
+    moveEntry(notes(peer, from), '7', { to: notes(peer, to), change })
+  const write = (list: List, note: string) => (peer: Peer) =>
+    notes(peer, list).update('7', () => note)
+  const typeOn = (list: List, note: string): readonly Act[] =>
+    Array.from({ length: supersededWritesMax + 2 }, () => write(list, note))
+  const look = (peer: Peer) => Promise.all(lists.map(list => notes(peer, list).entries()))
+
+  /** Ada acts first, and then Ben, who is offline. Resolves when he is back. */
+  async function apart(ofAda: readonly Act[], ofBen: readonly Act[]) {
+    const { cluster, devices } = await worldOf(topology)
+    const [ada, ben, cem] = devices
+    await cluster.ask(ada, write('new', 'Dinner'))
+    await cluster.run(20_000)
+    await cluster.ask(ben, look)
+    cluster.network.isolate(ben)
+    await cluster.run(30_000)
+    for (const act of ofAda) await cluster.ask(ada, act)
+    await cluster.run(1000)
+    for (const act of ofBen) await cluster.ask(ben, act)
+    cluster.heal()
+    await cluster.run(40_000)
+    /** The values of each list, on which all devices agree. */
+    const stored = async () => {
+      await cluster.run(30_000)
+      const read = (peer: Peer) =>
+        Promise.all(lists.map(async list => (await notes(peer, list).get('7')).values.toSorted()))
+      const [first, ...others] = await Promise.all(devices.map(each => cluster.ask(each, read)))
+      for (const other of others) expect(other).toEqual(first)
+      return first
+    }
+    const afterLook = async () => {
+      await cluster.ask(cem, look)
+      return stored()
+    }
+    const shownIn = async (list: List) =>
+      (await cluster.ask(ada, peer => notes(peer, list).get('7'))).value
+    return { cluster, ben, devices, stored, afterLook, shownIn }
+  }
+
+  test('of two moves to different lists, the later one counts', async () => {
+    const { afterLook } = await apart([move('new', 'March')], [move('new', 'paid')])
+    expect(await afterLook()).toEqual([[], [], ['Dinner']])
+  })
+
+  test("a mover's screen that shows only the source is enough", async () => {
+    const watch = async (peer: Peer) =>
+      notes(peer, 'new')
+        .live()
+        .subscribe(() => undefined)
+    const { stored } = await apart([move('new', 'March')], [watch, move('new', 'paid')])
+    expect(await stored()).toEqual([[], [], ['Dinner']])
+  })
+
+  test.each(['Dinner', 'Lunch'])("all devices may repair Ada's %s at once", async note => {
+    const ofAda = [move('new', 'March', () => note)]
+    const { cluster, devices, stored } = await apart(ofAda, [move('new', 'paid')])
+    await Promise.all(devices.map(each => cluster.ask(each, look)))
+    // Each of them may have added her note.
+    const distinct = (await stored())?.map(values => new Set(values))
+    expect(distinct).toEqual([new Set(), new Set(), new Set(['Dinner', note])])
+  })
+
+  test.each([
+    ['before her move', [write('new', 'Lunch'), move('new', 'March')]],
+    ['by her move', [move('new', 'March', () => 'Lunch')]],
+    ['after her move', [move('new', 'March'), write('March', 'Lunch')]],
+    ['for a long time', [move('new', 'March'), ...typeOn('March', 'Lunch')]]
+  ])('what Ada has written %s becomes a sibling', async (_when, ofAda) => {
+    const { afterLook, shownIn } = await apart(ofAda, [move('new', 'paid')])
+    expect(await afterLook()).toEqual([[], [], ['Dinner', 'Lunch']])
+    expect(await shownIn('paid')).toContain('Lunch')
+  })
+
+  test("Ada's untouched copy does not win over Ben's edit", async () => {
+    const ofBen = [write('new', 'Lunch'), move('new', 'paid')]
+    const { afterLook, shownIn } = await apart([move('new', 'March')], ofBen)
+    expect((await afterLook())?.slice(0, 2)).toEqual([[], []])
+    expect(await shownIn('paid')).toBe(merge === joined ? 'Dinner | Lunch' : 'Lunch')
+  })
+
+  test('an equal value that the losing copy has got later is kept once', async () => {
+    const { cluster, devices, afterLook } = await apart(
+      [move('new', 'March')],
+      [move('new', 'paid')]
+    )
+    await cluster.ask(devices[0], write('March', 'Dinner'))
+    expect(await afterLook()).toEqual([[], [], ['Dinner']])
+  })
+
+  test('an edit follows although the next entry of its id has replaced the tombstone', async () => {
+    const ofAda = [move('new', 'paid'), write('new', 'Taxi')]
+    const { afterLook } = await apart(ofAda, [write('new', 'Lunch')])
+    expect(await afterLook()).toEqual([['Taxi'], [], ['Dinner', 'Lunch']])
+  })
+
+  describe.each([
+    ['new', [write('March', 'Taxi')]],
+    ['much edited', typeOn('March', 'Taxi')]
+  ])('a %s entry of the same id on the way', (_kind, taxi) => {
+    const ofAda = [move('new', 'March'), move('March', 'paid'), ...taxi]
+
+    test('does not stop an edit', async () => {
+      const { afterLook } = await apart(ofAda, [write('new', 'Lunch')])
+      expect(await afterLook()).toEqual([[], ['Taxi'], ['Dinner', 'Lunch']])
+    })
+
+    test('gets no edit of an entry that was deleted', async () => {
+      const remove = (peer: Peer) => peer.batch(batch => batch.delete(notes(peer, 'paid'), '7'))
+      const { afterLook } = await apart([...ofAda, remove], [write('new', 'Lunch')])
+      expect(await afterLook()).toEqual([['Lunch'], ['Taxi'], []])
+    })
+  })
+
+  test('the next entry of the id stays at the source of two moves', async () => {
+    const ofAda = [move('new', 'March'), write('new', 'Taxi')]
+    const { afterLook } = await apart(ofAda, [move('new', 'paid')])
+    expect(await afterLook()).toEqual([['Taxi'], [], ['Dinner']])
+  })
+})
