@@ -80,7 +80,9 @@ export interface DataTypeCollectionOptions<Value> {
    * `euros`, a later edit of `euros` would otherwise never be seen.
    *
    * Let it depend on its arguments alone, because it is called more than once: with trial values,
-   * to find the fields that it reads, and again when an edit of the old app arrives late.
+   * to find the fields that it reads, and again when an edit of the old app arrives late. A
+   * trial's result is thrown away. If it throws, no call fails, but an old app may be refused more
+   * fields.
    */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
   /**

@@ -58,7 +58,7 @@ export function withLosers(
       const renewed = stamp?.({ json, timeMs: wallMs, replaced: [winner] })
       return renewed ? [...values.filter(each => each !== winner), ...added, renewed] : values
     }
-    return [{ nodeNames: register.nodeNames, valuesAfter }]
+    return [{ nodeNames: register.nodeNames, isDismissal: false, valuesAfter }]
   })
   const after = edited(type, store, store.version, value, { ...writer, endings })
   return withWriters(

@@ -194,6 +194,7 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
 /** What a resolution does to one register. */
 export interface Ending {
   readonly nodeNames: Path
+  readonly isDismissal: boolean
   /** The losing value that is chosen, as it is stored, if it is of an earlier schema version. */
   readonly oldChoice?: { readonly path: Path; readonly value: unknown; readonly version: number }
   /** The values of the register, after the edit. */
@@ -244,7 +245,8 @@ export function endingsOf(
         ? replacing(latest, replaced.slice(1))
         : edit.stamp?.({
             json: JSON.stringify(choice === undefined ? stored : choice.value),
-            timeMs: timeAfter(latest, edit.wallMs),
+            // A winner without a stamp gets one, but no time that wins over Ben's edit.
+            timeMs: timeAfter(latest, choice === undefined ? 0 : edit.wallMs),
             replaced
           })
       const { values } = childOf(node, REGISTER_NODE)
@@ -254,7 +256,9 @@ export function endingsOf(
       .find(({ value }) => choice !== undefined && isSameJson(value, choice.value))
       ?.writes.find(write => isStamped(write) && versionOf(write) < store.version)
     const oldChoice = old && { path, value: parsed(old[JSON_TEXT]), version: versionOf(old) }
-    return [{ nodeNames, valuesAfter, ...(oldChoice && { oldChoice }) }]
+    return [
+      { nodeNames, isDismissal: choice === undefined, valuesAfter, ...(oldChoice && { oldChoice }) }
+    ]
   })
 }
 
@@ -279,15 +283,16 @@ export function registerAt(
 }
 
 /**
- * Applies the endings to their registers. Each map entry that encloses such a register is marked as
- * edited by `edit`.
+ * Applies the endings to their registers. A choice marks each map entry around its register as edited
+ * by `edit`. A dismissal does not, or it would bring back a key that a friend has removed.
  */
 export function withEndings(root: DotNode, endings: readonly Ending[], edit: Edit): DotNode {
   const ended = (node: DotNode, [name, ...below]: Path, ending: Ending): DotNode => {
     if (name === undefined)
       return withChildren(node, [[REGISTER_NODE, leafOf(...ending.valuesAfter(edit))]])
     const child = ended(childOf(node, name), below, ending)
-    return withChildren(node, [[name, isEntry(name) ? editedKey(child, edit) : child]])
+    const isEdited = isEntry(name) && !ending.isDismissal
+    return withChildren(node, [[name, isEdited ? editedKey(child, edit) : child]])
   }
   return endings.reduce((node, ending) => ended(node, ending.nodeNames, ending), root)
 }

@@ -29,11 +29,12 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { isRecent, topOf, type EntryContext } from './moves.ts'
+import { RemovedKeys, type KeyUndo } from './removed-keys.ts'
 import { isStamped, liveValues } from './stamps.ts'
 import { bylinesOf, withWriters } from './writers.ts'
 
 /** The cache of deleted entries, as the format of one entry uses it. */
-export interface EntryUndo {
+export interface EntryUndo extends Partial<KeyUndo> {
   /** `expiresAtMs` is 0 for an entry that does not expire. */
   noteDelete(store: DotStore, bytes: number, expiresAtMs: number): void
   /** The expiry of the entry that this page has just deleted, if it had this value. */
@@ -65,6 +66,7 @@ export class DeletedEntries {
   /** The deleted entries by their path, the latest last. */
   readonly #byPath = new Map<string, Deleted>()
   #bytes = 0
+  readonly #removedKeys = new RemovedKeys()
 
   of(site: EntryContext, type: DataType<unknown>): EntryUndo {
     const justDeleted = (): Deleted | undefined => {
@@ -82,6 +84,8 @@ export class DeletedEntries {
       return deleted.nextEdit === number ? deleted.store : undefined
     }
     return {
+      // A type without dots has no map.
+      ...(type.needsDots && this.#removedKeys.of(site, type)),
       noteDelete: (store, bytes, expiresAtMs) => {
         const { path } = topOf(site)
         this.#forget(path)

@@ -364,7 +364,7 @@ function copied(copying: Copying): DotNode {
  * if Ada puts a deleted entry back while Ben edits this field, his edit wins over her copy of the
  * old value.
  */
-function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
+export function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
   const [value, ...losers] = liveValues(childOf(old, REGISTER_NODE).values)
   if (value === undefined) return emptyNode
   // A value with a *stamp*, the version vector of one register (`stamps.ts`), keeps it. Any other
@@ -377,7 +377,7 @@ function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
 }
 
 /** Roughly what a node takes in memory. */
-function bytesOf({ values, children }: DotNode): number {
+export function bytesOf({ values, children }: DotNode): number {
   let bytes = 100
   for (const value of values) bytes += 100 + value[JSON_TEXT].length
   for (const child of children.values()) bytes += bytesOf(child)

@@ -129,8 +129,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'retired-while-offline',
     breaks: 'a restored device retires the actors of its other life',
     file: 'store/peer/collections/formats.ts',
-    find: 'return siblings.every(isAtOwners) ?',
-    replace: 'return siblings.every(() => isAtOwners) ?',
+    find: 'bytes = siblings.every(isAtOwners) ?',
+    replace: 'bytes = siblings.every(() => isAtOwners) ?',
     foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {

@@ -63,6 +63,7 @@ import { isLong } from '../../core/versions/long-contexts.ts'
 import { lengthened } from '../../core/versions/context-capacity.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { withoutDuplicates } from '../../core/versions/duplicates.ts'
+import { withoutYieldingRewrites } from '../../core/versions/rewrites.ts'
 import { mergeHeld } from '../../core/versions/held-records.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series-in-records.ts'
@@ -394,7 +395,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     if (limit !== undefined) return limit
     this.superseded.remember(write.key, copy, merged)
     return announceAndStore(
-      { epoch: next.epoch, minted: next.counter, record: merged },
+      { epoch: next.epoch, minted: next.counter, record: withoutYieldingRewrites(merged) },
       dot,
       withLongContext(delta, merged),
       written.wallTime,
@@ -560,10 +561,11 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     }
     // A retry at another coordinator gives a write a second dot. If this peer remembers that the
     // write was overwritten under its first dot, the duplicate must not come back as a sibling.
-    const record = withoutDuplicates(copy, merged, ({ request }) => {
+    const deduplicated = withoutDuplicates(copy, merged, ({ request }) => {
       const previous = this.superseded.get(key, request)
       return previous?.request === request && covers(copy.context, previous.dot)
     })
+    const record = withoutYieldingRewrites(deduplicated)
     const limit =
       record.siblings.length === 0
         ? undefined

@@ -36,7 +36,7 @@ import {
 import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Editor } from './editor.ts'
-import { isAtOwners, type Format } from './formats.ts'
+import { isAtOwners, rewrites, unseenIn, type Format } from './formats.ts'
 import { json } from './json-codec.ts'
 import { mergedWithUnseen, outdatedCopy } from './put-on-copy.ts'
 
@@ -47,6 +47,8 @@ type Siblings = readonly SiblingInfo[]
 /** One call of `put`, `update` or `delete`, or one half of a move (`move.ts`). */
 export interface Step {
   readonly isMove?: true
+  /** Only for the `update` of an entry. */
+  readonly isUpdate?: true
   /** A move sets this and `expiresAtMs` in `valueAfter`, because they depend on its source. */
   format?: Format<unknown>
   /** The new value. `undefined` deletes, and `'unchanged'` leaves the key as it is. */
@@ -63,7 +65,7 @@ export interface Step {
 
 /** A key of a batch, and its steps in their order. */
 interface KeySteps {
-  readonly batchKey: BatchKey
+  batchKey: BatchKey
   readonly steps: Step[]
 }
 
@@ -252,8 +254,8 @@ class CollectedBatch {
   }
 
   /**
-   * Runs the steps of a key. `round` is what the running peer has read for that key. If the first
-   * step is a put, the round may also have the device's own `copy` of the entry.
+   * Runs the steps of a key. `round` is what the running peer has read for that key. If a step is
+   * a put that follows no delete, the round may also have the device's own `copy` of the entry.
    *
    * If that copy is outdated, the steps run on it all the same, and their result is merged with the
    * owners' siblings (`put-on-copy.ts`). Otherwise Ada's put would revert a field that Ben has
@@ -287,7 +289,12 @@ class CollectedBatch {
       const recordOfDelete = step.recording?.observe(current, value)
       if (recordOfDelete !== undefined) this.recordsOfDeletes.push(recordOfDelete)
       const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(current)
-      write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
+      // The key's write is a rewrite only if no step has changed the value or the expiry.
+      const mayBeRewrite =
+        step.isUpdate && step.expiresAtMs === undefined && (!write || write.yieldsTo !== undefined)
+      const yieldsTo = mayBeRewrite && value ? rewrites.get(value) : undefined
+      const isStep = steps.some(({ format }) => format?.isStep)
+      write = { ...plan, value, expiresAtMs, isStep, yieldsTo }
       // With a `base`, the outbox can rebase a rejected write, which keeps only this device's own
       // edits. A moved entry must arrive whole, so its write gets no `base`.
       if (step.isMove) write = { ...write, base: undefined }
@@ -404,7 +411,7 @@ class CollectedBatch {
     }
     this.add(
       { key, waitPolicy: this.#waitPolicy('update', key) },
-      { valueAfter, expiresAtMs, format, recording }
+      { valueAfter, expiresAtMs, format, recording, isUpdate: true }
     )
   }
 
@@ -482,6 +489,11 @@ class CollectedBatch {
         'A write with a context, or a move, must be the only write of its key in a batch. Use ' +
           'update for writes that build on each other.'
       )
+    // A put after updates is compared with the device's copy as those have changed it, so the
+    // updates must run on that copy too.
+    const isPut = 'waitPolicy' in batchKey && batchKey.waitPolicy === 'if-known'
+    if (isPut && existing.steps.every(({ isUpdate }) => isUpdate))
+      existing.batchKey = { ...existing.batchKey, needsCopy: true }
     existing.steps.push(step)
   }
 
@@ -525,7 +537,10 @@ function withNamedExpiry(
     // deleted it. What the write replaces is then still `round.siblings`, so their expiry counts.
     const isIndirect = siblings === round?.copy || !hasValue(siblings)
     const replaced = round !== undefined && isIndirect ? round.siblings : siblings
+    // If an earlier step has run on the copy, its result lacks an expiry that Ben has added since.
+    const unseen = round?.copy === undefined ? [] : unseenIn(round.siblings, round.copy)
     mustNameExpiry(expiresAtMs, [...covered, ...replaced], editor.nowMs)
+    mustNameExpiry(expiresAtMs, unseen, editor.nowMs)
     return valueAfter(siblings)
   }
 }

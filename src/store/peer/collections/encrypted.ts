@@ -7,15 +7,16 @@
  * cannot be moved. An older value of the same entry can be replayed.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
-import { concatBytes, fromBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { concatBytes, equalBytes, fromBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
+import type { YieldsTo } from '../../../dynamo/core/versions/rewrites.ts'
 import type { Codec, Encrypted } from '../../api/collections.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { DataType } from '../../api/data-types.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import { readLogs } from '../../support/read-log.ts'
-import type { Format, Wrapper, Sealer } from './formats.ts'
+import { rewrites, type Format, type Wrapper, type Sealer } from './formats.ts'
 
 export interface EncryptionKey {
   /** Stored readably with each value: 1 to 32 letters, digits, dots, hyphens or underscores. */
@@ -138,6 +139,17 @@ function encryptedFormat<Value>(
     }
     return { readable, error }
   }
+  const sealedAs = (bytes: Uint8Array, yieldsTo: YieldsTo | undefined): Uint8Array => {
+    const ciphertext = sealed(bytes)
+    if (yieldsTo !== undefined) rewrites.set(ciphertext, yieldsTo)
+    return ciphertext
+  }
+  /** True if a codec's write has the present value, and only replaces an old key. */
+  const isRotation = (siblings: readonly SiblingInfo[], bytes: Uint8Array): boolean => {
+    if (siblings.every(({ value }) => !value || keyIdOf(value) === keyring[0].id)) return false
+    const present = format.merge(siblings.map(decrypted))
+    return present !== undefined && equalBytes(present, bytes)
+  }
   return {
     ...format,
     sealed,
@@ -151,17 +163,18 @@ function encryptedFormat<Value>(
     write: (siblings, value, writer, isKept = false) => {
       const readable = siblings.map(decrypted)
       const bytes = format.write(readable, value, writer, isKept)
-      // Only a data type's format has `statesChanges`. If its `write` returns a sibling's own
-      // plaintext, nothing has changed.
+      // Only a data type's format has `statesChanges`.
+      if (!format.statesChanges)
+        return sealedAs(bytes, isRotation(siblings, bytes) ? 'any write' : undefined)
+      // If a data type returns a sibling's own plaintext, nothing has changed.
       const unchangedCiphertext =
-        format.statesChanges &&
         siblings[readable.findIndex(sibling => sibling.value === bytes)]?.value
-      if (unchangedCiphertext === undefined) return sealed(bytes)
+      if (unchangedCiphertext === undefined) return sealedAs(bytes, rewrites.get(bytes))
       // An unchanged value is still encrypted anew if its key is outdated, unless the siblings are
       // only a cached copy (`isKept`). That write could win over an edit or a delete that the cache
       // lacks.
       const needsNewKey = !isKept && opened(unchangedCiphertext).isOutdated
-      return needsNewKey ? sealed(bytes) : unchangedCiphertext
+      return needsNewKey ? sealedAs(bytes, 'a delete') : unchangedCiphertext
     },
     store: siblings => format.store?.(siblings.map(decrypted)),
     noteDelete:

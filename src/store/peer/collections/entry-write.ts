@@ -28,7 +28,7 @@ import { within } from '../../support/wait.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import type { Writer } from '../../crdt/actors.ts'
-import { isAtOwners, unseenIn, type Format } from './formats.ts'
+import { isAtOwners, rewrites, unseenIn, type Format } from './formats.ts'
 import { mergedWithUnseen, outdatedCopy, takesPutOn } from './put-on-copy.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -225,7 +225,19 @@ export class EntryWrite<Value> {
       ? others.filter(each => each.isMove && !isSeen(each))
       : []
     const seen = leavingOut(leavingOut(plan.seen, stale), missedMoves)
-    return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep: format.isStep }
+    const yieldsTo = this.#yieldsTo(result, siblings)
+    const { isStep } = format
+    return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep, yieldsTo }
+  }
+
+  /**
+   * A rewrite is said to restate the `siblings` of its round. That is untrue if it sets an expiry,
+   * or was applied to a value that they lack.
+   */
+  #yieldsTo({ base, own }: AppliedChange, siblings: Siblings): PlannedWrite['yieldsTo'] {
+    const yieldsTo = rewrites.get(own.value)
+    const setsExpiry = this.#dependencies.request.expiresAtMs !== undefined
+    return yieldsTo && !setsExpiry && unseenIn(base, siblings).length === 0 ? yieldsTo : undefined
   }
 
   /**

@@ -13,6 +13,7 @@ import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { withoutValue, type Actor, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { YieldsTo } from '../../../dynamo/core/versions/rewrites.ts'
 import type {
   CodecCollectionOptions,
   DataTypeCollectionOptions,
@@ -26,7 +27,7 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import { withMissedMove } from '../../crdt/arrivals.ts'
 import { areOneEntry } from '../../crdt/common-history.ts'
 import { hasAttempt, writtenBy } from '../../crdt/attempts.ts'
-import { conflictsIn, endingsOf, mayHaveConflicts } from '../../crdt/conflicts.ts'
+import { conflictsIn, endingsOf, mayHaveConflicts, type Ending } from '../../crdt/conflicts.ts'
 import type { EntryUndo } from '../../crdt/deleted-entries.ts'
 import {
   decodeStore,
@@ -133,6 +134,12 @@ export interface Format<Value> {
   readonly sealed?: (bytes: Uint8Array, salt?: Uint8Array) => Uint8Array
 }
 
+/**
+ * The results of `Format.write` that change no value, such as a dismissal or a new encryption, and
+ * the concurrent writes to which each must yield (`dynamo/core/versions/rewrites.ts`).
+ */
+export const rewrites: WeakMap<Uint8Array, YieldsTo> = new WeakMap()
+
 /** What encryption needs of the peer that uses it. */
 export interface Sealer {
   readonly peer: Pick<Peer, 'cluster'>
@@ -231,21 +238,17 @@ export function dataTypeFormat<Value>(
     return conflictsIn(of, store, converter(store), writerOfResult, hidden)
   }
   /**
-   * An update that changes nothing gets the very bytes of the only sibling, by which the caller sees
+   * An update that changes no value gets the very bytes of the only sibling, by which the caller sees
    * that there is nothing to write. An entry that still needs its upgrade counts as changed, unless
    * it is a cached copy (`isKept`).
    */
   const bytesIfUnchanged = (
     siblings: Siblings,
-    current: DotStore | undefined,
-    value: Value,
+    current: DotStore,
     isKept: boolean
   ): Uint8Array | undefined => {
     const [only, second] = siblings.flatMap(sibling => sibling.value ?? [])
-    if (current === undefined || only === undefined || second !== undefined) return undefined
-    const isUnchanged =
-      (isKept || current.version >= version) && isSameJson(valueOf(current), value)
-    return isUnchanged ? only : undefined
+    return second === undefined && (isKept || current.version >= version) ? only : undefined
   }
   const noteDelete = (siblings: Siblings): void => {
     try {
@@ -277,6 +280,50 @@ export function dataTypeFormat<Value>(
   const fitting = (given: Value, current: DotStore | undefined): Value => {
     const earlier = current ?? undo?.deleted()
     return jsonCopy(validated(schema, given, () => earlier && valueOf(earlier), of))
+  }
+  /** A choice between conflicting values is an edit, even if it picks the one that is shown. */
+  const changesNoValue = (
+    current: DotStore | undefined,
+    value: Value,
+    { isPut }: Writer,
+    endings: readonly Ending[]
+  ): boolean =>
+    !isPut &&
+    current !== undefined &&
+    endings.every(({ isDismissal }) => isDismissal) &&
+    isSameJson(valueOf(current), value)
+  /** The entry's state after an edit, with what this page remembers of moved and deleted values. */
+  const editedStore = (
+    siblings: Siblings,
+    current: DotStore | undefined,
+    wanted: Value,
+    writer: Writer,
+    endings: readonly Ending[]
+  ): DotStore => {
+    // A put that undoes the removal of a map's key leaves that key alone if Ben has revived it. The
+    // rest is written as an update, since a put that differs in nothing would state every field.
+    const value = (current && undo?.sparingRevived?.(current, wanted, writer)) ?? wanted
+    const editor =
+      value === wanted || isSameJson(value, wanted) ? writer : { ...writer, isPut: false }
+    if (current !== undefined) mustKeepSources(of, current, version, value)
+    const { isPut, retiresLate } = writer
+    const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
+    // A field that this version does not know may be a set, which needs a dot.
+    const mayGetUnknownFields = current === undefined && fields?.mayCarry() === true
+    return edited(
+      mayGetUnknownFields ? { ...of, needsDots: true } : of,
+      current,
+      version,
+      value,
+      endings.length === 0 ? editor : { ...editor, endings },
+      // A value that is moved or put back gets its earlier counts and its unknown fields again.
+      (after, dotted) => {
+        const counted = counts?.carriedInto(of, current, after, edit) ?? after
+        const whole = fields?.carriedInto(current, counted, dotted) ?? counted
+        const withKeys = current && undo?.withKeysRestored?.(current, whole, writer, dotted)
+        return undo?.restoredIn(current, withKeys ?? whole, writer) ?? whole
+      }
+    )
   }
   const hasMemory = (counts ?? fields ?? undo) !== undefined
   return {
@@ -326,38 +373,24 @@ export function dataTypeFormat<Value>(
       const { resolution } = writer
       const latest = resolution && upgraded(current)
       const endings = latest ? endingsOf(of, latest, resolution, converter(latest)) : []
-      const value = fitting(latest ? withOldChoice(latest, endings, given) : given, current)
+      const wanted = fitting(latest ? withOldChoice(latest, endings, given) : given, current)
+      const isRewrite = changesNoValue(current, wanted, writer, endings)
       const unchanged =
-        writer.isPut || endings.length > 0
-          ? undefined
-          : bytesIfUnchanged(siblings, current, value, isKept)
+        current && isRewrite && endings.length === 0
+          ? bytesIfUnchanged(siblings, current, isKept)
+          : undefined
       if (unchanged !== undefined) return unchanged
       current = latest ?? upgraded(current)
       // Ada undoes her delete with a put, but Ben's concurrent edit has revived the entry already.
       // Her put then only merges the deleted state into the entry, which leaves his edit alone.
-      const deleted = current && undo?.revivedIn(current, value, writer)
+      const deleted = current && undo?.revivedIn(current, wanted, writer)
       if (current && deleted) return encodeStore(mergeStores([current, deleted]))
-      if (current !== undefined) mustKeepSources(of, current, version, value)
-      const { isPut, retiresLate } = writer
-      const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
-      // A field that this version does not know may be a set, which needs a dot.
-      const mayGetUnknownFields = current === undefined && fields?.mayCarry() === true
-      const written = edited(
-        mayGetUnknownFields ? { ...of, needsDots: true } : of,
-        current,
-        version,
-        value,
-        endings.length === 0 ? writer : { ...writer, endings },
-        // A value that is moved or put back gets its earlier counts and its unknown fields again.
-        (after, dotted) => {
-          const counted = counts?.carriedInto(of, current, after, edit) ?? after
-          const whole = fields?.carriedInto(current, counted, dotted) ?? counted
-          return undo?.restoredIn(current, whole, writer) ?? whole
-        }
-      )
+      const written = editedStore(siblings, current, wanted, writer, endings)
       const store = withUpgradeNoted(written, current === undefined)
       // Retiring old actors shrinks the metadata. It waits until the owners have all siblings.
-      return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
+      const bytes = siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
+      if (isRewrite) rewrites.set(bytes, 'a delete')
+      return bytes
     },
     overwrites: (...sides) => {
       const [base, own, theirs] = sides.map(side => upgraded(merged(side))?.root)

@@ -24,6 +24,7 @@ import { isMoveTombstone, moveMissedBy, moveTombstone } from '../../../dynamo/co
 import { compareDots, formatDot, unknownDot } from '../../../dynamo/core/versions/dot.ts'
 import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
+import { isRewriteMarker } from '../../../dynamo/core/versions/rewrites.ts'
 import { isSeries } from '../../../dynamo/core/versions/series.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
@@ -156,7 +157,8 @@ function wasStoredFirst({ dot }: SupersededWrite, moves: readonly KnownMove[]): 
  */
 function writesOf(sibling: Sibling): readonly SupersededWrite[] {
   const isWrite = (each: SupersededWrite): boolean =>
-    !isProvisional(each.dot) || (!isBeginning(each) && !isSeries(each.request))
+    !isProvisional(each.dot) ||
+    (!isBeginning(each) && !isSeries(each.request) && !isRewriteMarker(each.request))
   return [sibling, ...sibling.superseded.filter(isWrite)]
 }
 

@@ -44,6 +44,7 @@ import {
   baseOf,
   madeToFailedEdit,
   plannedAsWrite,
+  withRewriteMarkers,
   type PlannedWrite,
   type UpdateRound
 } from './update.ts'
@@ -57,6 +58,8 @@ export type BatchKey =
   | {
       readonly key: Uint8Array
       readonly waitPolicy: WaitPolicy
+      /** True if the round needs the device's copy, whatever the policy is. */
+      readonly needsCopy?: true
       /**
        * Only for the key that an entry is moved away from. Its delete leaves *traces*, by which a
        * concurrent edit can follow the entry: a marked tombstone, and perhaps a *forwarding
@@ -206,7 +209,7 @@ export class Batches {
         // The policy `'if-known'` marks a put without a context, of an entry that is not on the
         // screen. Its round also gets the device's local copy (`UpdateRound.copy`).
         const staleCopies = page.map(each =>
-          'waitPolicy' in each && each.waitPolicy === 'if-known'
+          'waitPolicy' in each && (each.waitPolicy === 'if-known' || each.needsCopy)
             ? basis.staleCopy(each.key, request)
             : Promise.resolve(undefined)
         )
@@ -227,7 +230,7 @@ export class Batches {
           const isLeftOut = leftOut.size > 0 && leftOut.has(toMapKey(key))
           if (isLeftOut) continue
           const [write, route, address] = [
-            this.#writeOf(key, planned),
+            this.#writeOf(key, withRewriteMarkers(planned, rounds[index]?.plan, readings[index])),
             routes[index],
             addresses[index]
           ]

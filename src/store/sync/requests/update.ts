@@ -35,12 +35,14 @@ import { indeterminateEditsMax, seenWritesMax } from '../../../dynamo/core/limit
 import { withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
 import { compareDots } from '../../../dynamo/core/versions/dot.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import { beginningFirst } from '../../../dynamo/core/versions/put-beginning.ts'
 import {
   maximalSiblings,
   nothingSeen,
   type Seen,
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
+import { rewriteMarkers, type YieldsTo } from '../../../dynamo/core/versions/rewrites.ts'
 import type { PutResult, SiblingInfo } from '../../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
 import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
@@ -114,6 +116,8 @@ export interface PlannedWrite extends WritePlan {
    * up.
    */
   readonly isMergedByReaders?: boolean
+  /** Only for a write that changes no value (`dynamo/core/versions/rewrites.ts`). */
+  readonly yieldsTo?: YieldsTo | undefined
 }
 
 /**
@@ -474,7 +478,7 @@ export class Updates {
     // writing it would save what the user has just been told was not saved.
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
-    write = withShownEdit(write, update, siblings)
+    write = withShownEdit(withRewriteMarkers(write, plan, reading), update, siblings)
     // The calling tab may answer with the write of an earlier attempt, which has a request id other
     // than the plan's. That write is sent as a retry.
     const retryId = write.requestId === plan.requestId ? request.requestId : write.requestId
@@ -581,6 +585,22 @@ export function plannedAsWrite(
     isStep,
     expiresAtMs: value === undefined ? 0 : expiresAtMs
   }
+}
+
+/**
+ * Lets a rewrite name the writes that it restates, which are those of `reading`. A write with
+ * another request id than the round's `plan` was made of an earlier reading, and gets no markers.
+ */
+export function withRewriteMarkers(
+  write: PlannedWrite,
+  plan: WritePlan | undefined,
+  reading: Reading | undefined
+): PlannedWrite {
+  const { yieldsTo, requestId, value, seen } = write
+  if (yieldsTo === undefined || reading === undefined || requestId !== plan?.requestId) return write
+  const markers = rewriteMarkers(reading.record, storedRequest(requestId, value), yieldsTo)
+  const { context, writes } = withUndotted(seen, markers)
+  return { ...write, seen: { context, writes: beginningFirst(writes).slice(0, seenWritesMax) } }
 }
 
 /** Adds to a write what the calling tab has shown, and has stored as a draft, before the write. */

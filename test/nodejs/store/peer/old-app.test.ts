@@ -1,4 +1,5 @@
 /** An old app edits no converted field in silence. */
+import { inspect } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import {
   flag,
@@ -83,6 +84,24 @@ test('new entries cost no further calls of upgrade, unless they fill another fie
   expect(calls).toBe(callsOfFirst)
   await hers.put('checked', { ...bill, isChecked: true, cents: 100 })
   await expect(his.update('checked', old => old && { ...old, euros: 2 })).rejects.toMatchObject({
+    code: 'ERR_STORE_VERSION'
+  })
+})
+
+test('an upgrade that throws for trial values, or logs and changes them, fails no write', async () => {
+  const logged: string[] = []
+  const { his, hers } = await start(bill => {
+    logged.push(inspect(bill))
+    if (bill.euros !== paint.euros) throw new Error('no bill of the old app')
+    return Object.assign(bill, { cents: bill.euros * 100 })
+  })
+  const bill = { euros: 1, state: 'open', isChecked: false, cents: 7, label: '' }
+  await hers.put('new', bill)
+  await hers.update('paint', old => old && { ...old, label: 'seen' })
+  expect(logged.join()).toContain('Revoked Proxy')
+  expect((await hers.get('new')).value).toEqual(bill)
+  expect((await hers.get('paint')).value).toMatchObject({ cents: 80_000, label: 'seen' })
+  await expect(his.update('paint', old => old && { ...old, euros: 2 })).rejects.toMatchObject({
     code: 'ERR_STORE_VERSION'
   })
 })

@@ -8,6 +8,8 @@ export type Act<Result = unknown> = (peer: Peer) => Promise<Result>
 export interface Devices {
   at<Result>(index: number, act: Act<Result>): Promise<Result>
   part(): void
+  /** Only this device reaches the server or the mailbox again. */
+  rejoin(index: number): Promise<void>
   meet(): Promise<void>
 }
 
@@ -20,6 +22,16 @@ export async function onRing(): Promise<Devices> {
       return cluster.ask(tabs[index] ?? expect.unreachable(), act)
     },
     part: () => cluster.partition(...cluster.peers.map(peer => [peer])),
+    rejoin: async index => {
+      const away = tabs.filter((_tab, at) => at !== index)
+      cluster.heal()
+      cluster.partition(
+        cluster.peers.filter(peer => !away.includes(peer)),
+        ...away.map(tab => [tab])
+      )
+      // The other owners are away, so their writes come by the slower repairs.
+      await cluster.run(600_000)
+    },
     meet: async () => {
       cluster.heal()
       await cluster.run(60_000)
@@ -33,6 +45,10 @@ export async function inGroup(): Promise<Devices> {
   return {
     at: (index, act) => group.visit([[ada, ben, cy][index] ?? expect.unreachable()], act),
     part: () => void (relay.isAway = true),
+    rejoin: async index => {
+      relay.isAway = false
+      await group.meet([ada, ben, cy][index] ?? expect.unreachable())
+    },
     meet: async () => {
       relay.isAway = false
       for (const friend of [ada, ben, cy, ada, ben]) await group.meet(friend)

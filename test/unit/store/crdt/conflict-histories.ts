@@ -6,6 +6,13 @@
  */
 import assert from 'node:assert/strict'
 import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
+import { storedRequest } from '../../../../src/dynamo/core/request-names.ts'
+import { emptyContext } from '../../../../src/dynamo/core/versions/causal-context.ts'
+import type { Sibling } from '../../../../src/dynamo/core/versions/record.ts'
+import {
+  rewriteMarkers,
+  withoutYieldingRewrites
+} from '../../../../src/dynamo/core/versions/rewrites.ts'
 import type { Conflict, Resolution } from '../../../../src/store/api/conflicts.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import { Actors } from '../../../../src/store/crdt/actors.ts'
@@ -13,6 +20,7 @@ import * as types from '../../../../src/store/crdt/data-types.ts'
 import { DeletedEntries } from '../../../../src/store/crdt/deleted-entries.ts'
 import {
   dataTypeFormat,
+  rewrites,
   type Decoded,
   type Format
 } from '../../../../src/store/peer/collections/formats.ts'
@@ -35,7 +43,7 @@ export interface Story {
 }
 
 export const edits = ['update', 'update', 'put', 'restate', 'tick', 'count', 'resolve'] as const
-export const removals = ['remove key', 'delete', 'undo', 'regret'] as const
+export const removals = ['remove key', 'delete', 'undo', 'regret', 'regret key'] as const
 export const mishaps = [
   'reload',
   'reload',
@@ -73,6 +81,15 @@ export const stories: Record<string, Story> = {
     steps: 40,
     acts: ['update', 'update', 'update', 'regret']
   },
+  'the undo of a removed key brings no replaced text back, not even as a conflict': {
+    steps: 40,
+    acts: ['update', 'update', 'update', 'regret key'],
+    isExact: true
+  },
+  'dismissals lose no text beside deletes and removed keys': {
+    steps: 60,
+    acts: ['update', 'update', 'update', 'resolve', 'resolve', 'remove key', 'delete']
+  },
   'no text is lost beside deletes and undos': {
     steps: 60,
     acts: [...edits, ...edits, ...removals, 'undo', ...mishaps]
@@ -97,6 +114,10 @@ const reader = dataTypeFormat({ of: typeOf(today) })
 
 interface Write {
   readonly sibling: SiblingInfo
+  /** The sibling as a replica has it. */
+  readonly stored: Sibling
+  /** Only for a rewrite that is known as one: the edits that it restates. */
+  readonly restated: ReadonlySet<Write> | undefined
   readonly superseded: ReadonlySet<Write>
 }
 
@@ -115,8 +136,17 @@ interface Device {
   clockLeadMs: number
 }
 
-const latestOf = (writes: readonly Write[]): readonly Write[] =>
-  [...new Set(writes)].filter(write => !writes.some(other => other.superseded.has(write)))
+const recordOf = (writes: readonly Write[]) => ({
+  context: emptyContext,
+  siblings: writes.map(({ stored }) => stored)
+})
+function latestOf(writes: readonly Write[]): readonly Write[] {
+  const latest = [...new Set(writes)].filter(
+    write => !writes.some(other => other.superseded.has(write))
+  )
+  const { siblings } = withoutYieldingRewrites(recordOf(latest))
+  return latest.filter(({ stored }) => siblings.includes(stored))
+}
 const reads = new WeakMap<readonly Write[], Decoded<Job>>()
 function read(writes: readonly Write[]): Decoded<Job> {
   const decoded = reads.get(writes) ?? reader.read(writes.map(({ sibling }) => sibling))
@@ -226,6 +256,15 @@ class History {
         this.#replace(device, ['rooms', room])
         return value && write({ ...job, rooms: rest })
       }
+      case 'regret key': {
+        const { [room]: removed, ...rest } = job.rooms
+        if (removed === undefined) return
+        const isPut = this.#random.below(2) === 0
+        // A page of an earlier release states the key anew, and by a put all other fields too.
+        if (isOld) this.#replace(device, isPut ? [] : ['rooms', room])
+        write({ ...job, rooms: rest })
+        return write(job, isPut)
+      }
       case 'delete':
         this.#replace(device, [])
         page.deleted = value
@@ -279,9 +318,29 @@ class History {
     this.#replaced.add(conflict.value)
     if (choice) this.#replaced.add(conflict.shown.value)
     const next = choice ? withValueAt(value, conflict.path, choice.value) : value
+    const before = device.writes
     this.#write(device, page, next, false, { conflicts: [conflict], choice })
+    if (!choice && !hasNews)
+      assert.ok(
+        rewrites.has(device.writes[0]?.sibling.value ?? Uint8Array.of()),
+        'it is no rewrite'
+      )
+    if (!choice) this.#mustYieldToDelete(before, device.writes)
     if (!hasNews)
       assert.ok(!textsAt(device.writes, conflict.path).includes(conflict.value), 'it has not ended')
+  }
+
+  /** Somebody deletes what the dismissal was made to, and nothing may be left. */
+  #mustYieldToDelete(before: readonly Write[], [dismissal]: readonly Write[]): void {
+    if (dismissal?.restated === undefined) return
+    const seen = before.flatMap(({ stored }) => [stored, ...stored.superseded])
+    const tombstone = {
+      request: 'delete',
+      value: undefined,
+      superseded: seen
+    } as unknown as Sibling
+    const record = { context: emptyContext, siblings: [dismissal.stored, tombstone] }
+    assert.deepEqual(withoutYieldingRewrites(record).siblings, [tombstone])
   }
 
   #type({ name, release }: Device): string {
@@ -310,7 +369,18 @@ class History {
     const requestId = requestOf(String(this.#all.length))
     const sibling = { value, dot: 'ab', requestId, writer: device.name } as SiblingInfo
     const superseded = new Set(device.writes.flatMap(each => [each, ...each.superseded]))
-    device.writes = [{ sibling, superseded }]
+    const request = storedRequest(requestId, value)
+    const yieldsTo = value && rewrites.get(value)
+    const names = [
+      ...(yieldsTo ? rewriteMarkers(recordOf(device.writes), request, yieldsTo) : []),
+      ...[...superseded].map(({ stored }) => stored.request)
+    ]
+    const stored = { request, value, superseded: names.map(name => ({ request: name })) }
+    const values = device.writes.filter(each => each.sibling.value !== undefined)
+    const all = new Set(values.flatMap(each => [...(each.restated ?? [each])]))
+    // A rewrite can name four writes. With more, it is an ordinary write.
+    const restated = yieldsTo && all.size <= 4 ? all : undefined
+    device.writes = [{ sibling, superseded, restated, stored: stored as unknown as Sibling }]
     this.#all.push(...device.writes)
   }
 

@@ -1,0 +1,162 @@
+/**
+ * Lets the undo of a map's removed key restore its registers, as `deleted-entries.ts` does for a
+ * whole entry. Ben renames the room "hall" offline. Later Ada removes that key by mistake, and puts
+ * it back. If she stated the old name anew, it would win over his. So a page remembers the keys that
+ * it has removed, and the same value under the same key gets its old stamps and times back.
+ */
+import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
+import type { DataType, DotNode, Edit } from '../api/data-types.ts'
+import { valueAt, withValueAt } from '../support/value-path.ts'
+import type { Writer } from './actors.ts'
+import {
+  childOf,
+  emptyNode,
+  isEntry,
+  isSameJson,
+  REGISTER_NODE,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import { isFieldOrKey, isRecent, type EntryContext } from './moves.ts'
+import { shareRun } from './stamps.ts'
+import { bytesOf, registerOf } from './unknown-fields.ts'
+import { bylinesOf, withWriters } from './writers.ts'
+
+type Path = readonly string[]
+
+/** The removed keys, as the format of one entry uses them. */
+export interface KeyUndo {
+  /**
+   * Ben's edit has revived a key that Ada has removed, and now she puts the old value back. Returns
+   * the value of her put with that key as it is in `current`, so that his edit stays.
+   */
+  sparingRevived<Value>(current: DotStore, value: Value, writer: Writer): Value
+  /** The store `after` an edit, with the old registers in each key that the edit has put back. */
+  withKeysRestored(before: DotStore, after: DotStore, writer: Writer, edit: Edit): DotStore
+}
+
+/** A record or a map within an entry. */
+interface Part {
+  /** Its path in the app's value. */
+  readonly path: Path
+  /** The names of the nodes that lead to it. */
+  readonly names: Path
+  readonly type: DataType<unknown>
+}
+
+interface Removed extends Part {
+  readonly site: EntryContext
+  readonly node: DotNode
+  readonly bylines: readonly string[]
+  readonly version: number
+  readonly atMs: number
+  readonly bytes: number
+  /** The `Writer.number` of this page's next edit of the key. Only that edit can be an undo. */
+  nextEdit?: number
+}
+
+export class RemovedKeys {
+  /** The latest last. */
+  readonly #all = new Set<Removed>()
+  #bytes = 0
+
+  of(site: EntryContext, rootType: DataType<unknown>): KeyUndo {
+    /** The removals that this edit may undo, the latest first. */
+    const undoable = ({ version }: DotStore, { number }: Writer): readonly Removed[] => {
+      for (const each of this.#all) {
+        if (isRecent(each.atMs, site.nowMs())) break
+        this.#forget(each)
+      }
+      const isOwn = (each: Removed): boolean =>
+        each.site.id === site.id && each.site.list === site.list && each.version === version
+      return [...this.#all]
+        .filter(each => isOwn(each) && (each.nextEdit ?? number) === number)
+        .reverse()
+    }
+    return {
+      sparingRevived: (current, value, writer) =>
+        (writer.isPut ? undoable(current, writer) : []).reduce((spared, removed) => {
+          const { path, names, type, node } = removed
+          if (!isSameJson(valueAt(value, path), type.read(node))) return spared
+          const revived = names.reduce(childOf, current.root)
+          // A key that a friend has made anew has another history, and the put replaces it.
+          if (!hasCommonRun(node, revived)) return spared
+          removed.nextEdit = writer.number
+          return withValueAt(spared, path, type.read(revived))
+        }, value),
+      withKeysRestored: (before, after, writer, edit) => {
+        const removals = undoable(before, writer)
+        const bylines: string[] = []
+        // This visits only the records and maps that the edit has changed.
+        const visit = ({ type, path, names }: Part, old: DotNode, node: DotNode): DotNode => {
+          // As for a whole entry, writing a single register again is a new choice, and no undo.
+          const partAt = (name: string): Part | undefined => {
+            const inner = type.typeAt?.(name)
+            if (inner?.typeOf === undefined) return undefined
+            const key = type.fieldAt?.(name) ?? name.slice(1)
+            return { type: inner, path: [...path, key], names: [...names, name] }
+          }
+          for (const [name, child] of old.children) {
+            const part = node.children.has(name) ? undefined : partAt(name)
+            if (part === undefined) continue
+            // A field's node is gone too if its map has lost its last key.
+            if (isEntry(name)) this.#add(site, part, child, before)
+            else visit(part, child, emptyNode)
+          }
+          return withEachChild(node, (child, name) => {
+            const was = childOf(old, name)
+            const part = child === was ? undefined : partAt(name)
+            if (part === undefined) return child
+            const ofKey = removals.filter(each => isSameJson(each.names, part.names))
+            for (const each of ofKey) each.nextEdit = writer.number
+            const [removed] = ofKey
+            if (was !== emptyNode || removed === undefined) return visit(part, was, child)
+            if (!isSameJson(part.type.read(child), part.type.read(removed.node))) return child
+            bylines.push(...removed.bylines)
+            return withOldRegisters(child, removed.node, { ...edit, registerActor: undefined })
+          })
+        }
+        const root = visit({ type: rootType, path: [], names: [] }, before.root, after.root)
+        return root === after.root ? after : withWriters({ ...after, root }, bylines)
+      }
+    }
+  }
+
+  #add(site: EntryContext, part: Part, node: DotNode, from: DotStore): void {
+    const [bylines, atMs, bytes] = [bylinesOf(from), site.nowMs(), bytesOf(node)]
+    this.#all.add({ ...part, site, node, bylines, version: from.version, atMs, bytes })
+    this.#bytes += bytes
+    for (const oldest of this.#all) {
+      if (this.#bytes <= deletedEntriesBytesMax) break
+      this.#forget(oldest)
+    }
+  }
+
+  #forget(removed: Removed): void {
+    this.#all.delete(removed)
+    this.#bytes -= removed.bytes
+  }
+}
+
+/** True if a register below both nodes goes back to one write (`stamps.ts`). */
+function hasCommonRun(one: DotNode, other: DotNode): boolean {
+  return [...one.children].some(([name, child]) =>
+    name === REGISTER_NODE
+      ? shareRun(child.values, childOf(other, name).values)
+      : hasCommonRun(child, childOf(other, name))
+  )
+}
+
+/**
+ * Keys and elements keep the dots of the undo. Every copy that has the removal takes their old dots
+ * for removed.
+ */
+function withOldRegisters(node: DotNode, old: DotNode, edit: Edit): DotNode {
+  const inner = withEachChild(node, (child, name) =>
+    isFieldOrKey(name) ? withOldRegisters(child, childOf(old, name), edit) : child
+  )
+  return old.children.has(REGISTER_NODE)
+    ? withChildren(inner, [[REGISTER_NODE, registerOf(old, edit, 0)]])
+    : inner
+}
