@@ -70,6 +70,11 @@ export async function getEntry(call: Call): Promise<Reply> {
   const { value, annotations, error } = shownEntry(call, collection, id, { key, siblings })
   if (value === undefined && error !== undefined) throw error
   if (value === undefined && kind === 'codec') return notFoundReply(call, context)
+  if (value === undefined && outlined !== undefined)
+    return notFoundReply(
+      call,
+      entryContextOf(key, { outline: outlined(id).outline([]), expiresAt: 0 })
+    )
   if (value === undefined) throw notFound()
   // A PUT of an entry that expires is refused unless it names an expiry (`mustKnowExpiry`), so a
   // read tells the client the present one.

@@ -47,6 +47,8 @@ type Siblings = readonly SiblingInfo[]
  */
 const outlineLengthMax = 5500
 const digestMark = '#'
+/** The outline of an entry that was not there. A put with it is a creation, beside any other. */
+const absentMark = '-'
 const actorsOfPeers = new WeakMap<Peer, Actors>()
 
 export class OutlinedEntry {
@@ -81,7 +83,8 @@ export class OutlinedEntry {
 
   /** The outline of these stored siblings, all of which can be read. */
   outline(stored: Siblings): string {
-    return this.#outlineOf(this.#states.decode(this.#id, stored).value ?? [])
+    const siblings = this.#states.decode(this.#id, stored).value
+    return siblings === undefined ? absentMark : this.#outlineOf(siblings)
   }
 
   /**
@@ -102,9 +105,10 @@ export class OutlinedEntry {
     const format = this.#format
     const value = jsonCopy(given)
     const name = plain(this.#options.of).needsDots ? request : undefined
-    // The argument `false` makes this an update, which writes only what differs from `base`.
+    // Only a creation states every field. Any other write is an update of what differs from `base`.
+    const isPut = outline === absentMark
     const edited = (base: Siblings, actors: Actors): SiblingInfo =>
-      siblingOf(format.write(base, value, actors.writer([list, this.#id], Date.now(), false, name)))
+      siblingOf(format.write(base, value, actors.writer([list, this.#id], Date.now(), isPut, name)))
     // The state that the client knows after this put.
     let known: Siblings = []
     const change = (stored: Siblings = []): Siblings => {
@@ -123,7 +127,7 @@ export class OutlinedEntry {
       // actor of this peer may still look usable in the old state, although the stored entry has
       // *retired* it, which means folded its counts into a sum. The merge would drop that actor's
       // edit.
-      known = [edited([this.#baseOf(outline, stored, value)], newActors(peer))]
+      known = [edited(isPut ? [] : [this.#baseOf(outline, stored, value)], newActors(peer))]
       return [...stored, ...known]
     }
     const result = await this.#states.update(this.#id, change, options)

@@ -127,6 +127,19 @@ test.each([false, true])('a tick by PUT undoes no later edit (encrypted: %s)', a
   expect(later.conflicts).toBeUndefined()
 })
 
+test('a PUT with the context of a 404 keeps an entry that was created since', async () => {
+  const { send, items, put, titles } = await shop()
+  await items.delete('milk')
+  const read = await send('GET', path)
+  expect(read).toMatchObject({ status: 404, code: 'ERR_NOT_FOUND' })
+  await items.put('milk', { ...milk, title: 'Oat milk', likes: 1 })
+  const created = await put({ title: 'Soy milk' }, read)
+  await put({ title: 'Soy milk' }, read)
+  await put({ title: 'Soy milk', done: true }, created)
+  expect((await titles()).toSorted()).toEqual(['Oat milk', 'Soy milk'])
+  expect((await items.get('milk')).value).toMatchObject({ done: true, likes: 4 })
+})
+
 test.each(['Soy milk', ''])(
   'a PUT of the title %j keeps the one that it has not seen',
   async title => {
