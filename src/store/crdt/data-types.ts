@@ -135,9 +135,9 @@ function valuesAfter(
     // The *stamp* of a new value names the values that it replaces (`stamps.ts`). A changed value
     // replaces all of them. A put that writes the shown value again has not chosen between the
     // concurrent values, so the others stay as conflicts.
-    const losers = isChanged
-      ? []
-      : liveValues(values).filter(each => each[JSON_TEXT] !== shown?.[JSON_TEXT])
+    const stated = isChanged ? json : shown?.[JSON_TEXT]
+    const endsOthers = isChanged && edit.keepsReplaced !== true
+    const losers = endsOthers ? [] : liveValues(values).filter(each => each[JSON_TEXT] !== stated)
     const replaced = values.filter(each => !losers.includes(each))
     return [...losers, edit.stamp({ json, timeMs, replaced })]
   }

@@ -4,6 +4,11 @@
  * time would win over Ben's edit. So a page remembers what it has deleted, and the same value under
  * the same key gets its old timestamps and dots back.
  *
+ * Ben's edit may revive the entry before her put. The put then has one of two meanings, with the
+ * same value: she taps "Undo", or she has read his edit and takes it back. Two facts prove an undo:
+ * her page has not read the revived entry, or she puts the very object that it read before the
+ * delete. Without either, the put may be an edit, and both his values and hers are kept.
+ *
  * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
  * kinds of nodes.
  */
@@ -28,8 +33,10 @@ import {
   withChildren,
   type DotStore
 } from './dot-store.ts'
+import { edited } from './edit.ts'
 import { isRecent, topOf, type EntryContext } from './moves.ts'
 import { RemovedKeys, type KeyUndo } from './removed-keys.ts'
+import { asReset } from './reset.ts'
 import { isStamped, liveValues } from './stamps.ts'
 import { bylinesOf, withWriters } from './writers.ts'
 
@@ -41,15 +48,24 @@ export interface EntryUndo extends Partial<KeyUndo> {
   expiryOf(value: unknown): number | undefined
   /** The entry as this page has last deleted it. */
   deleted(): DotStore | undefined
-  /** One batch deletes the entry and writes it anew. That is deliberate, and so no undo. */
+  /** One batch deletes the entry and writes it anew. That is a reset (`reset.ts`), and no undo. */
   noteReset(): void
+  /** This page has read the entry as the object `value`. */
+  noteRead(value: unknown): void
+  /** A put begins, whose caller has passed the object `value`. */
+  readonly notePut: (value: unknown) => void
   /**
-   * Ada deletes an entry, Ben's concurrent edit revives it as `current`, and then Ada puts the
-   * deleted value back. For such a put, this returns the state that she has deleted. The caller
-   * merges that into `current` in place of writing the value anew, so Ben's edit stays.
+   * Ada deletes an entry, Ben revives it or creates it anew as `current`, and then Ada puts the
+   * deleted value back. For such a put, this returns the result, which keeps Ben's edit. `isEdit`
+   * is false if the put has only merged the deleted state into `current`.
    */
-  revivedIn(current: DotStore, value: unknown, writer: Writer): DotStore | undefined
-  /** The store `after` an edit, with the old state if that edit undoes a delete. */
+  putBackOver(
+    current: DotStore,
+    value: unknown,
+    writer: Writer,
+    merge: (stores: readonly DotStore[]) => DotStore
+  ): { readonly store: DotStore; readonly isEdit: boolean } | undefined
+  /** The store `after` an edit, with the old state of an undo, or the history of a reset. */
   restoredIn(before: DotStore | undefined, after: DotStore, writer: Writer): DotStore
 }
 
@@ -60,6 +76,11 @@ interface Deleted {
   readonly atMs: number
   /** The `Writer.number` of this page's first edit after the delete. Only that edit can be an undo. */
   nextEdit?: number
+  /** How many deletes this page had noted before. */
+  readonly number: number
+  /** True once this page has read another value under the key. */
+  isReadAgain?: boolean
+  isReset?: true
 }
 
 export class DeletedEntries {
@@ -67,11 +88,21 @@ export class DeletedEntries {
   readonly #byPath = new Map<string, Deleted>()
   #bytes = 0
   readonly #removedKeys = new RemovedKeys()
+  #deletes = 0
+  /** For each object that a read has returned: how many deletes this page had noted by then. */
+  readonly #deletesBeforeRead = new WeakMap<object, number>()
 
   of(site: EntryContext, type: DataType<unknown>): EntryUndo {
-    const justDeleted = (): Deleted | undefined => {
-      const deleted = this.#byPath.size === 0 ? undefined : this.#byPath.get(topOf(site).path)
-      return deleted !== undefined && isRecent(deleted.atMs, site.nowMs()) ? deleted : undefined
+    /** True if the present put may be an edit of the revived entry, and so is no certain undo. */
+    let mayBeEdit = false
+    /** What the present delete removes, if it finds an entry. */
+    let deleting: Deleted | undefined
+    const lastDeleted = (): Deleted | undefined =>
+      this.#byPath.size === 0 ? undefined : this.#byPath.get(topOf(site).path)
+    const justDeleted = (isReset?: true): Deleted | undefined => {
+      const deleted = lastDeleted()
+      const isJust = deleted !== undefined && isRecent(deleted.atMs, site.nowMs())
+      return isJust && deleted.isReset === isReset ? deleted : undefined
     }
     const undoneBy = ({ number }: Writer): DotStore | undefined => {
       // If the whole entry is one register, writing the deleted value again is no undo. Ada clears
@@ -92,23 +123,54 @@ export class DeletedEntries {
         if (this.#bytes > deletedEntriesBytesMax)
           for (const oldest of this.#byPath.keys())
             if (this.#bytes > deletedEntriesBytesMax / 2) this.#forget(oldest)
-        this.#byPath.set(path, { store, bytes, expiresAtMs, atMs: site.nowMs() })
+        deleting = { store, bytes, expiresAtMs, atMs: site.nowMs(), number: this.#deletes++ }
+        this.#byPath.set(path, deleting)
         this.#bytes += bytes
       },
-      deleted: () =>
-        this.#byPath.size === 0 ? undefined : this.#byPath.get(topOf(site).path)?.store,
+      deleted: () => {
+        const deleted = lastDeleted()
+        return deleted?.isReset ? undefined : deleted?.store
+      },
       expiryOf: value => {
         const deleted = justDeleted()
         const isPutBack = deleted?.expiresAtMs && isSameJson(type.read(deleted.store.root), value)
         return isPutBack ? deleted.expiresAtMs : undefined
       },
-      noteReset: () => this.#forget(topOf(site).path),
-      revivedIn: (current, value, writer) => {
+      noteReset: () => {
+        // If the reset finds no entry, it replaces none. The one that was here may have moved away.
+        if (deleting === undefined) this.#forget(topOf(site).path)
+        else deleting.isReset = true
+      },
+      noteRead: value => {
+        if (typeof value === 'object' && value !== null)
+          this.#deletesBeforeRead.set(value, this.#deletes)
+        const deleted = justDeleted()
+        if (deleted === undefined || deleted.isReadAgain === true) return
+        // A screen may read the deleted value once more while its delete is under way.
+        if (!isSameJson(type.read(deleted.store.root), value)) deleted.isReadAgain = true
+      },
+      notePut: value => {
+        const deleted = justDeleted()
+        mayBeEdit =
+          deleted?.isReadAgain === true &&
+          (this.#deletesBeforeRead.get(value as object) ?? Infinity) > deleted.number
+      },
+      putBackOver: (current, value, writer, merge) => {
         const old = undoneBy(writer)
-        const isUndo = old !== undefined && writer.isPut && isSameJson(type.read(old.root), value)
-        return isUndo && shareHistory(old, current) ? old : undefined
+        if (old === undefined || !writer.isPut || !isSameJson(type.read(old.root), value))
+          return undefined
+        const isRevived = shareHistory(old, current)
+        // Another entry that has the very value needs no undo, and its counts must not double.
+        if (!isRevived && isSameJson(type.read(current.root), value)) return undefined
+        const merged = isRevived || !mayBeEdit ? merge([current, old]) : current
+        if (!mayBeEdit) return { store: merged, isEdit: false }
+        const both = withBoth(type, type.read(merged.root), value)
+        const asUpdate = { ...writer, isPut: false, keepsReplaced: true }
+        return { store: edited(type, merged, merged.version, both, asUpdate), isEdit: true }
       },
       restoredIn: (before, after, writer) => {
+        const reset = before === undefined && writer.isPut ? justDeleted(true) : undefined
+        if (reset !== undefined) return asReset(type, after, reset.store, writer)
         const old = undoneBy(writer)
         if (old === undefined) return after
         // True if the store shows the deleted value, and has no edit of another device that the
@@ -138,6 +200,23 @@ export class DeletedEntries {
     this.#bytes -= this.#byPath.get(path)?.bytes ?? 0
     this.#byPath.delete(path)
   }
+}
+
+/**
+ * The value for a put of `own` that may be an undo, and so must drop nothing of `theirs`. A register
+ * takes her value, since his can stay as a conflict. Counts, elements and keys have no conflicts. So
+ * his count stays, and a set or a map has what either has.
+ */
+function withBoth(type: DataType<unknown>, theirs: unknown, own: unknown): unknown {
+  if (type.accepts !== undefined) return own
+  if (Array.isArray(own)) return [...new Set([theirs, own].flat())]
+  if (type.typeOf === undefined) return theirs
+  const parts = new Map<string, unknown>(Object.entries(theirs as object))
+  for (const [name, part] of Object.entries(own as object)) {
+    const inner = parts.has(name) ? type.typeOf(name) : undefined
+    parts.set(name, inner === undefined ? part : withBoth(inner, parts.get(name), part))
+  }
+  return Object.fromEntries(parts)
 }
 
 /**

@@ -38,7 +38,7 @@ export function edited<Value>(
   stored: DotStore | undefined,
   version: number,
   value: Value,
-  writer: EditWriter & { readonly endings?: readonly Ending[] },
+  writer: EditWriter & Pick<Edit, 'keepsReplaced'> & { readonly endings?: readonly Ending[] },
   withCarried: (after: DotStore, edit: Edit) => DotStore = after => after
 ): DotStore {
   const before = stored ?? { version, seen: new Map<string, number>(), root: emptyNode }
@@ -53,6 +53,7 @@ export function edited<Value>(
     wallMs: writer.wallMs,
     peerId: writer.peerId,
     isNew: stored === undefined,
+    keepsReplaced: writer.keepsReplaced,
     stamp: stamp && (written => stamp(written, before.version, stored === undefined)),
     registerActor: '',
     upgraders

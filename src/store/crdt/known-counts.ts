@@ -390,7 +390,10 @@ function isRemoved(
  * limit is higher with full replication (`retiresLate`), where a counter keeps a count for each
  * page load that has edited it.
  */
-function cancelled(counts: readonly Dotted[], { retiresLate }: CountsEdit): readonly Dotted[] {
+export function cancelled(
+  counts: readonly Dotted[],
+  { retiresLate }: Pick<Writer, 'retiresLate'>
+): readonly Dotted[] {
   const both = lastCounts([...counts, ...counts.map(cancelling)])
   const countsMax = retiresLate ? cancelledVisitsMax : cancelledCountsMax
   return both.length > 2 * countsMax ? [] : both

@@ -123,10 +123,8 @@ function write<Value>(
     const dot: Dotted = [edit.actor, edit.counter, wallTimeMs, JSON.stringify(writer ?? 0)]
     return [nameOf(value), leafOf(dot)] as const
   })
-  return withChildren(written, [
-    ...candidatesIn(node).map(name => [name, emptyNode] as const),
-    ...added
-  ])
+  const replaced = edit.keepsReplaced === true ? [] : candidatesIn(node)
+  return withChildren(written, [...replaced.map(name => [name, emptyNode] as const), ...added])
 }
 
 function isField(type: DataType<unknown>, field: MultiValue<unknown>): boolean {

@@ -32,8 +32,8 @@ export const conflictBugs: readonly PlantedBug[] = [
     name: 'put-ends-conflicts',
     breaks: 'a put that changes nothing drops the losing values',
     file: 'store/crdt/data-types.ts',
-    find: 'const losers = isChanged',
-    replace: "const losers = isChanged || edit.kind === 'put'",
+    find: 'const endsOthers = isChanged &&',
+    replace: "const endsOthers = (isChanged || edit.kind === 'put') &&",
     foundBy: histories
   },
   {
@@ -64,8 +64,32 @@ export const conflictBugs: readonly PlantedBug[] = [
     name: 'undo-overwrites-revived-entry',
     breaks: 'an undo replaces the edit that has brought its entry back',
     file: 'store/crdt/deleted-entries.ts',
-    find: 'return isUndo && shareHistory(old, current) ?',
-    replace: 'return isUndo && !shareHistory(old, current) ?',
+    find: 'if (!mayBeEdit) return { store: merged, isEdit: false }',
+    replace: 'if (!mayBeEdit) return undefined',
+    foundBy: histories
+  },
+  {
+    name: 'absence-is-no-copy',
+    breaks: 'a put replaces an entry that was created after its writer had read "not there"',
+    file: 'store/peer/collections/put-on-copy.ts',
+    find: 'if (copy === undefined ||',
+    replace: 'if (copy === undefined || !hasValue(copy) ||',
+    foundBy: histories
+  },
+  {
+    name: 'edit-taken-for-an-undo',
+    breaks: 'a put that takes back the edit which has revived an entry is ignored',
+    file: 'store/crdt/deleted-entries.ts',
+    find: 'deleted.isReadAgain = true',
+    replace: 'deleted.isReadAgain = false',
+    foundBy: histories
+  },
+  {
+    name: 'reset-replaces-nothing',
+    breaks: 'a concurrent edit brings back the texts that a reset has replaced',
+    file: 'store/crdt/reset.ts',
+    find: 'replacing(value, old.values)',
+    replace: 'replacing(value, [])',
     foundBy: histories
   }
 ]

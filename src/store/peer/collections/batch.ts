@@ -225,7 +225,7 @@ class CollectedBatch {
    * Tells the format of the key with this index which siblings the batch deletes. The format
    * remembers them, so that a later put of the same value can undo the delete. But if this batch
    * deletes the entry and then writes it again, the app means to start afresh. `noteReset` then
-   * makes the format forget the deleted entry.
+   * tells the format that the write replaces the deleted entry, and is no undo.
    */
   reportDeletesAt(index: number, siblings: Siblings): void {
     const { steps } = this.#keySteps[index] as KeySteps
@@ -357,6 +357,7 @@ class CollectedBatch {
     const expiresAtMs = this.#expiryOf(options, encode && 'batch put')
     const { context } = (options ?? {}) as BatchEntryOptions
     this.dependencies.collections.dropped.notePut(list, id, value)
+    format.notePut?.(value)
     // The value is copied now, because the caller may change it before the key has been read.
     const bytes = encode === undefined ? jsonCodec.encode(value) : encode(value)
     // A collection with a codec has `encode`, and its bytes are final now. A data type has none,

@@ -258,6 +258,7 @@ export class Collections {
         const copy = editor.preparing(key, () => jsonCopy(value))
         this.dropped.notePut(list, id, value)
         const format = formats(id, options?.expiresAt)
+        format.notePut?.(value)
         const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
           mustNameExpiry(options?.expiresAt, siblings, editor.nowMs)
           mustNameExpiryOfUndo(options?.expiresAt, format.expiryOfUndone?.(siblings, copy))

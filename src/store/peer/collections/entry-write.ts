@@ -29,7 +29,7 @@ import { preparing } from '../service/failing-early.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import { isAtOwners, rewrites, unseenIn, type Format } from './formats.ts'
-import { mergedWithUnseen, outdatedCopy, takesPutOn } from './put-on-copy.ts'
+import { mergedWithUnseen, outdatedCopy } from './put-on-copy.ts'
 
 type Siblings = readonly SiblingInfo[]
 /**
@@ -166,7 +166,7 @@ export class EntryWrite<Value> {
     const hasRunChange = this.#writer !== undefined
     if (name !== undefined && !hasRunChange && format.contains(siblings, name))
       return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
-    if (isDraft === true) return { ...plan, value: this.#draftValue(siblings) }
+    if (isDraft === true) return { ...plan, value: this.#draftValue(round) }
     // After a concurrent write the result is among the siblings of the next round, so those are
     // only merged.
     if (this.#rounds++ > 0) return { ...plan, value: format.merge(siblings) }
@@ -280,17 +280,18 @@ export class EntryWrite<Value> {
 
   #putOnCopy(copy: Siblings): AppliedChange | undefined {
     const { edits, edit, format, change } = this.#dependencies
-    if (!change.isPut || !takesPutOn(format, copy)) return undefined
+    if (!change.isPut || format.putsDifference !== true) return undefined
     this.#isOnCopy = true
     this.#applied = this.#apply(copy, true)
     edits.show(edit)
     return this.#applied
   }
 
-  #draftValue(siblings: Siblings): Uint8Array | undefined {
+  #draftValue({ siblings, copy }: UpdateRound): Uint8Array | undefined {
     const { edits, edit, shown, sibling, isExpired } = this.#dependencies
     if (this.#applied !== undefined) return this.#mergeWithUnseen(this.#applied, siblings)
-    const onCopy = this.#rounds === 0 ? this.#putOnCopy(siblings) : undefined
+    const hasCopy = copy !== undefined || hasValue(siblings)
+    const onCopy = this.#rounds === 0 && hasCopy ? this.#putOnCopy(siblings) : undefined
     if (onCopy !== undefined) return onCopy.own.value
     this.#draftBase = siblings
     const value = this.#runChange(siblings)

@@ -102,6 +102,8 @@ export interface Format<Value> {
   readonly deleted?: () => Uint8Array | undefined
   /** If a put of `value` over `siblings` undoes the delete of an expiring entry: that expiry. */
   readonly expiryOfUndone?: (siblings: Siblings, value: unknown) => number | undefined
+  /** Called at the start of a put, with the caller's very object (`deleted-entries.ts`). */
+  readonly notePut?: ((value: unknown) => void) | undefined
   /** Called if one batch deletes the entry and writes it again. That write is no undo. */
   readonly noteReset?: (() => void) | undefined
   /**
@@ -337,6 +339,7 @@ export function dataTypeFormat<Value>(
     },
     expiryOfUndone: (siblings, value) =>
       siblings.some(each => each.value !== undefined) ? undefined : undo?.expiryOf(value),
+    notePut: undo?.notePut,
     noteReset: undo && (() => undo.noteReset()),
     read: siblings =>
       readEach(siblings, storeOf, stores => {
@@ -354,6 +357,7 @@ export function dataTypeFormat<Value>(
           counts.track(of, store.root, writtenAt)
         }
         fields?.track(store, 'read', value)
+        undo?.noteRead(value)
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         const lastChange = of.lastChange?.(store.root)
         const conflicts = conflictsOf(store, hidden)
@@ -381,10 +385,12 @@ export function dataTypeFormat<Value>(
           : undefined
       if (unchanged !== undefined) return unchanged
       current = latest ?? upgraded(current)
-      // Ada undoes her delete with a put, but Ben's concurrent edit has revived the entry already.
-      // Her put then only merges the deleted state into the entry, which leaves his edit alone.
-      const deleted = current && undo?.revivedIn(current, wanted, writer)
-      if (current && deleted) return encodeStore(mergeStores([current, deleted]))
+      // Ada puts back what she has deleted, but Ben has revived the entry already.
+      const putBack = current && undo?.putBackOver(current, wanted, writer, mergeStores)
+      if (current && putBack) {
+        if (putBack.isEdit) mustKeepSources(of, current, version, wanted)
+        return encodeStore(putBack.store)
+      }
       const written = editedStore(siblings, current, wanted, writer, endings)
       const store = withUpgradeNoted(written, current === undefined)
       // Retiring old actors shrinks the metadata. It waits until the owners have all siblings.
@@ -455,7 +461,10 @@ export function isAtOwners({ dot, requestId }: SiblingInfo): boolean {
 }
 
 /** The siblings with a value that `base` lacks. */
-export function unseenIn(siblings: Siblings, base: Siblings): Siblings {
+export function unseenIn(
+  siblings: Siblings,
+  base: readonly Pick<SiblingInfo, 'value'>[]
+): Siblings {
   const isSeen = (value: Uint8Array): boolean =>
     base.some(seen => seen.value !== undefined && equalBytes(seen.value, value))
   return siblings.filter(({ value }) => value !== undefined && !isSeen(value))

@@ -6,6 +6,11 @@
  * Ada reads an item, Ben corrects its price, and she puts it back with a tick. Compared with the
  * owners' value, her put would differ in the price too, and revert it. So the put is applied to her
  * copy, where only the tick differs, and the result is merged with what the owners have.
+ *
+ * "Not there" is a copy too. Ada reads that an id is free, or deletes its entry, and Ben then creates
+ * it. Her put is a second creation, and his words stay as conflicts. Only a device that knows
+ * nothing of the key has no copy. Its put overwrites the owners' value, so a script's counts do not
+ * add to the stored ones.
  */
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { UpdateRound } from '../../sync/requests/update.ts'
@@ -24,9 +29,10 @@ export const takesPutOn = (format: Format<unknown>, copy: Siblings): boolean =>
  */
 export function outdatedCopy(
   format: Format<unknown>,
-  { siblings, copy = [] }: UpdateRound
+  { siblings, copy }: UpdateRound
 ): Siblings | undefined {
-  return takesPutOn(format, copy) && unseenIn(siblings, copy).length > 0 ? copy : undefined
+  if (copy === undefined || format.putsDifference !== true) return undefined
+  return unseenIn(siblings, copy).length > 0 ? copy : undefined
 }
 
 /**
@@ -41,6 +47,7 @@ export function mergedWithUnseen(
   siblings: Siblings,
   siblingOf: (value: Uint8Array, beside: Siblings) => SiblingInfo
 ): Uint8Array | undefined {
-  const unseen = siblings === base ? [] : unseenIn(siblings, base)
+  // The siblings may include the edit's own draft, which needs no merge.
+  const unseen = siblings === base ? [] : unseenIn(siblings, [...base, { value: own }])
   return unseen.length === 0 ? own : format.merge([...unseen, siblingOf(own, unseen)])
 }

@@ -83,7 +83,8 @@ export interface UpdateRound {
   readonly isKept?: boolean
   /**
    * For a collection's put: the siblings of the device's local copy, as they were before the owners
-   * answered with `siblings`.
+   * answered with `siblings`. It has no value if the key is known to be absent, and is `undefined`
+   * if the device knows nothing of the key.
    */
   readonly copy?: readonly SiblingInfo[] | undefined
   /**
@@ -289,6 +290,7 @@ export class Updates {
     const write = await decide({
       siblings,
       plan: this.#plan(local, siblings, request),
+      copy: local.status === 'ok' && !request.named.includes('r') ? siblings : undefined,
       isDraft: true
     })
     return plannedAsWrite(key, write, request.requestId !== undefined)

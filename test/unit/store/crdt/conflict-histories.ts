@@ -1,6 +1,6 @@
 /**
  * Random histories of one entry, against a ledger of what its users have typed. Devices edit, put,
- * resolve, delete and undo, in two tabs, with wrong clocks, after restores and in copied profiles.
+ * resolve, delete, undo and reset, in two tabs, with wrong clocks, after restores and in copied profiles.
  * The pages are the real formats. Siblings are kept as Dynamo keeps them: a write supersedes what it
  * has read.
  */
@@ -24,6 +24,11 @@ import {
   type Decoded,
   type Format
 } from '../../../../src/store/peer/collections/formats.ts'
+import {
+  mergedWithUnseen,
+  outdatedCopy
+} from '../../../../src/store/peer/collections/put-on-copy.ts'
+import type { UpdateRound } from '../../../../src/store/sync/requests/update.ts'
 import { valueAt, withValueAt } from '../../../../src/store/support/value-path.ts'
 import { requestOf } from './pages.ts'
 
@@ -53,7 +58,9 @@ export const mishaps = [
   'copy profile',
   'set clock'
 ] as const
-type Act = (typeof edits | typeof removals | typeof mishaps)[number]
+/** Only a page of today's release makes these. */
+const laterActs = ['put online', 'revert', 'reset'] as const
+type Act = (typeof edits | typeof removals | typeof mishaps | typeof laterActs)[number]
 
 export const stories: Record<string, Story> = {
   'three pages lose no text, show no false conflict, and name each writer': {
@@ -92,7 +99,19 @@ export const stories: Record<string, Story> = {
   },
   'no text is lost beside deletes and undos': {
     steps: 60,
-    acts: [...edits, ...edits, ...removals, 'undo', ...mishaps]
+    acts: [...edits, ...edits, ...removals, 'undo', ...laterActs, ...mishaps]
+  },
+  'a put keeps the texts that only the owners have, also where its device has no entry': {
+    steps: 20,
+    acts: ['put online', 'put online', 'update', 'update', 'delete']
+  },
+  'a put of the deleted value takes effect on the revived entry, and loses no text': {
+    steps: 40,
+    acts: ['update', 'update', 'update', 'revert']
+  },
+  'no text that a reset has replaced comes back': {
+    steps: 20,
+    acts: ['update', 'update', 'update', 'tick', 'count', 'reset']
   }
 }
 
@@ -147,6 +166,8 @@ function latestOf(writes: readonly Write[]): readonly Write[] {
   const { siblings } = withoutYieldingRewrites(recordOf(latest))
   return latest.filter(({ stored }) => siblings.includes(stored))
 }
+const siblingsOf = ({ writes }: Device): readonly SiblingInfo[] =>
+  writes.map(({ sibling }) => sibling)
 const reads = new WeakMap<readonly Write[], Decoded<Job>>()
 function read(writes: readonly Write[]): Decoded<Job> {
   const decoded = reads.get(writes) ?? reader.read(writes.map(({ sibling }) => sibling))
@@ -222,7 +243,7 @@ class History {
   }
 
   #act(device: Device, page: Page, act: Act): void {
-    const { value } = page.format.read(device.writes.map(({ sibling }) => sibling))
+    const { value } = page.format.read(siblingsOf(device))
     const job = value ?? newJob
     const room = this.#pick(rooms)
     const write = (next: Job, isPut = false) => this.#write(device, page, next, isPut)
@@ -268,7 +289,7 @@ class History {
       case 'delete':
         this.#replace(device, [])
         page.deleted = value
-        page.format.noteDelete?.(device.writes.map(({ sibling }) => sibling))
+        page.format.noteDelete?.(siblingsOf(device))
         return this.#store(device, undefined)
       case 'undo':
         return this.#undo(device, page)
@@ -276,6 +297,12 @@ class History {
         this.#act(device, page, 'delete')
         this.#sync(device)
         return this.#act(device, page, 'undo')
+      case 'put online':
+        return this.#putOnline(device, page, job)
+      case 'revert':
+        return this.#revert(device, page)
+      case 'reset':
+        return this.#reset(device, page)
       case 'set clock':
         device.clockLeadMs = this.#pick([0, -3_600_000, 86_400_000])
         return
@@ -296,13 +323,54 @@ class History {
     }
   }
 
-  /** Only an entry that is still deleted, or that an edit has revived, has an undo. */
+  /** An old page has an undo only for an entry that is still deleted, or that an edit has revived. */
   #undo(device: Device, page: Page): void {
     const { deleted } = page
     if (deleted === undefined) return
     const { value } = read(device.writes)
     const isRevived = deleted.title !== '' && textsAt(device.writes, []).includes(deleted.title)
-    if (value === undefined || isRevived) this.#write(device, page, deleted, true)
+    if (value === undefined || isRevived || device.release === today)
+      this.#write(device, page, deleted, true)
+  }
+
+  /** The owners answer her put with writes that she has not read. */
+  #putOnline(device: Device, page: Page, job: Job): void {
+    const { format, actors } = page
+    const copy = siblingsOf(device)
+    this.#replace(device, ['title'])
+    this.#sync(device)
+    const siblings = siblingsOf(device)
+    const base = outdatedCopy(format, { siblings, copy } as UpdateRound) ?? siblings
+    const writer = actors.writer('7', this.#wallMs + device.clockLeadMs, true)
+    const own = format.write(base, { ...job, title: this.#type(device) }, writer)
+    const siblingOf = (value: Uint8Array) => ({ value, dot: 'ab', requestId: '' }) as SiblingInfo
+    page.deleted = undefined
+    this.#store(device, mergedWithUnseen(format, { base, own }, siblings, siblingOf))
+    writer.noteSuccess()
+  }
+
+  /** She deletes the entry, reads what has revived it, and saves a form with the deleted value. */
+  #revert(device: Device, page: Page): void {
+    this.#act(device, page, 'delete')
+    const typed = structuredClone(page.deleted)
+    this.#sync(device)
+    page.format.read(siblingsOf(device))
+    if (typed === undefined) return
+    this.#write(device, page, typed, true)
+    for (const path of textPaths.filter(each => valueAt(typed, each) !== undefined))
+      assert.equal(valueAt(read(device.writes).value, path), valueAt(typed, path), 'it is ignored')
+  }
+
+  /** A delete and a put in one batch. A friend's edit may bring back all that it has deleted. */
+  #reset(device: Device, page: Page): void {
+    const before = device.writes
+    const job = { ...newJob, title: this.#type(device) }
+    this.#replace(device, [])
+    page.format.noteDelete?.(siblingsOf(device))
+    page.format.noteReset?.()
+    this.#write(device, page, job, true, undefined, [])
+    const { value, conflicts } = read([...before, ...device.writes])
+    assert.deepEqual([value, conflicts], [job, undefined])
   }
 
   /** She looks at a conflict, further edits may arrive, and then she chooses or dismisses. */
@@ -354,9 +422,16 @@ class History {
     for (const text of textsAt(writes, path)) this.#replaced.add(text)
   }
 
-  #write(device: Device, page: Page, job: Job, isPut: boolean, resolution?: Resolution): void {
+  #write(
+    device: Device,
+    page: Page,
+    job: Job,
+    isPut: boolean,
+    resolution?: Resolution,
+    siblings = siblingsOf(device)
+  ): void {
+    if (isPut) page.format.notePut?.(job)
     const writer = page.actors.writer('7', this.#wallMs + device.clockLeadMs, isPut)
-    const siblings = device.writes.map(({ sibling }) => sibling)
     const compute = () => page.format.write(siblings, job, { ...writer, resolution })
     // An edit may be computed for the screen, and again for the owners.
     if (this.#random.below(4) === 0) compute()
@@ -400,7 +475,8 @@ class History {
       assert.ok(!this.#replaced.has(conflict.value), `"${String(conflict.value)}" is back`)
       if (typist !== undefined) assert.equal(conflict.writer, typist)
     }
-    if (!acts.includes('delete')) assert.equal(value?.hours ?? 0, this.#hours)
+    if (!acts.includes('delete') && !acts.includes('reset'))
+      assert.equal(value?.hours ?? 0, this.#hours)
     const reversed = read(writes.toReversed())
     assert.deepEqual([reversed.value, reversed.conflicts], [value, conflicts])
     if (oldRelease === undefined) return

@@ -1,0 +1,204 @@
+/** A put replaces what its writer has seen, and nothing else: as a creation, an undo or a reset. */
+import { describe, expect, test } from 'vitest'
+import {
+  counter,
+  flag,
+  map,
+  moveEntry,
+  multiValue,
+  record,
+  set,
+  text,
+  type Item,
+  type Peer,
+  type ValueOf
+} from '../../../../src/entry/public.ts'
+import { guardedCluster, own } from '../../authority.ts'
+import { onRing, type Act } from './three-devices.ts'
+
+const dish = record({
+  title: text(),
+  isDone: flag(),
+  amount: counter(),
+  tags: set(),
+  cook: multiValue(text()),
+  steps: map(record({ name: text(), isDone: flag(), minutes: counter(), tools: set() }))
+})
+type Dish = ValueOf<typeof dish>
+const boil = { name: 'Boil', isDone: false, minutes: 5, tools: ['pot'] }
+const soup: Dish = {
+  title: 'Soup',
+  isDone: false,
+  amount: 3,
+  tags: ['hot'],
+  cook: { value: 'Ada' },
+  steps: { a: boil, b: boil }
+}
+const [ada, ben] = [0, 1]
+
+const dishes = (peer: Peer) => peer.collection('costs', { of: dish })
+const read = (peer: Peer) => dishes(peer).get('1')
+const edit = (change: Partial<Dish>) => (peer: Peer) =>
+  dishes(peer).update('1', old => old && { ...old, ...change })
+const losersOf = ({ conflicts = {} }: Item<Dish>) =>
+  Object.fromEntries(
+    Object.entries(conflicts).map(([field, all]) => [field, all?.map(({ value }) => value)])
+  )
+const titlesOf = (item: Item<Dish>) => [item.value?.title, ...(losersOf(item)['title'] ?? [])]
+
+describe.each<[string, (value: Dish) => Act]>([
+  ['a put', value => peer => dishes(peer).put('1', value)],
+  ['a put in a batch', value => peer => peer.batch(batch => batch.put(dishes(peer), '1', value))]
+])('%s', (_call, put) => {
+  async function online(delayMs?: number) {
+    const cluster = await guardedCluster(1)
+    const clients = [await cluster.client(own('costs')), await cluster.client(own('costs'))]
+    if (delayMs !== undefined)
+      cluster.network.quality = {
+        ...cluster.network.quality,
+        delayMinMs: delayMs,
+        delayMaxMs: delayMs
+      }
+    return async <Result>(index: number, act: Act<Result>) => {
+      await cluster.run(60_000)
+      return cluster.ask(clients[index] ?? expect.unreachable(), act)
+    }
+  }
+
+  // While the owners are slow, a put is stored as a draft.
+  const delaysMs = [1, 150]
+
+  test.each(delaysMs)('keeps a creation since its writer read "not there" (%d ms)', async ms => {
+    const at = await online(ms)
+    await at(ada, read)
+    await at(ben, put({ ...soup, title: 'Stew' }))
+    await at(ada, put(soup))
+    expect(titlesOf(await at(ben, read))).toEqual(['Soup', 'Stew'])
+  })
+
+  test.each(delaysMs)('adds to no count if its device has never read the key (%d ms)', async ms => {
+    const at = await online(ms)
+    await at(ben, put({ ...soup, title: 'Stew' }))
+    await at(ada, put(soup))
+    expect((await at(ben, read)).value).toEqual(soup)
+  })
+
+  describe.each(['unread', 'read', 'read, with a copy of the old value'])('as an undo, %s', how => {
+    test.each<[string, readonly Act[]]>([
+      ['restored and renamed', [put(soup), edit({ title: 'Stew' })]],
+      ['created anew', [put({ ...soup, title: 'Stew' })]]
+    ])('keeps the title of an entry that Ben has %s', async (_title, acts) => {
+      const at = await online()
+      await at(ada, put(soup))
+      await at(ben, read)
+      const { value = expect.unreachable() } = await at(ada, read)
+      await at(ada, peer => dishes(peer).delete('1'))
+      for (const act of [read, ...acts]) await at(ben, act)
+      if (how !== 'unread') await at(ada, read)
+      await at(ada, put(how.includes('copy') ? { ...value } : value))
+      const item = await at(ben, read)
+      expect([titlesOf(item), item.value?.amount]).toEqual([expect.arrayContaining(['Stew']), 3])
+    })
+  })
+
+  /** Ada deletes the soup, and Ben's edit revives it. */
+  async function revivedBy(change: Partial<Dish>) {
+    const { at, meet } = await apart()
+    const { value: old = expect.unreachable() } = await at(ada, read)
+    await at(ada, peer => dishes(peer).delete('1'))
+    await at(ben, edit(change))
+    await meet()
+    const after = async (value: Dish) => {
+      await at(ada, put(value))
+      await meet()
+      return at(ben, read)
+    }
+    return { at, old, after }
+  }
+
+  test('takes back the tick that has revived an entry, once its writer has read that', async () => {
+    const { at, after } = await revivedBy({ isDone: true })
+    const { value = expect.unreachable() } = await at(ada, read)
+    expect((await after({ ...value, isDone: false })).value).toEqual(soup)
+  })
+
+  const byBen = {
+    title: 'Stew',
+    amount: 5,
+    tags: ['hot', 'spicy'],
+    cook: { value: 'Ben' },
+    steps: { a: { ...boil, name: 'Fry' }, b: boil, c: boil }
+  }
+
+  test.each([true, false])('is an undo if the value is older than her read (%s)', async isRead => {
+    const { at, old, after } = await revivedBy(byBen)
+    if (isRead) await at(ada, read)
+    const item = await after(isRead ? old : { ...old })
+    expect([item.value, losersOf(item)]).toEqual([{ ...soup, ...byBen }, {}])
+  })
+
+  test("keeps all of Ben's edit if it may be an undo as well as an edit", async () => {
+    const { at, old, after } = await revivedBy(byBen)
+    await at(ada, read)
+    const item = await after({ ...old })
+    expect(item.value).toMatchObject({
+      ...byBen,
+      title: 'Soup',
+      cook: { value: 'Ada', conflicts: [{ value: 'Ada' }, { value: 'Ben' }] },
+      steps: { a: boil, b: boil, c: boil }
+    })
+    expect(losersOf(item)).toEqual({ title: ['Stew'], 'steps.a.name': ['Fry'] })
+  })
+})
+
+/** All have the soup, and are now apart. */
+async function apart() {
+  const devices = await onRing()
+  await devices.at(ada, peer => dishes(peer).put('1', soup))
+  await devices.meet()
+  devices.part()
+  return devices
+}
+
+describe('a reset', () => {
+  const fry = { name: 'Fry', isDone: false, minutes: 0, tools: [] }
+  const stew = { ...soup, title: 'Stew', amount: 0, tags: [], cook: { value: '' } }
+  const reset = (value: Dish) => (peer: Peer) =>
+    peer.batch(batch => {
+      batch.delete(dishes(peer), '1')
+      batch.put(dishes(peer), '1', value)
+    })
+
+  test("replaces all that Ada has seen, and Ben's edits count beside it", async () => {
+    const { at, meet } = await apart()
+    await at(ada, reset({ ...stew, steps: { a: fry } }))
+    await at(ben, edit({ amount: 4, steps: { a: { ...boil, isDone: true }, b: boil } }))
+    await meet()
+    const item = await at(ben, read)
+    expect(item.value).toEqual({ ...stew, amount: 1, steps: { a: { ...fry, isDone: true } } })
+    expect(losersOf(item)).toEqual({ 'steps.a.isDone': [false] })
+  })
+
+  test('of a key whose entry has moved away is a new entry', async () => {
+    const { at, meet } = await apart()
+    const archive = (peer: Peer) => dishes(peer).in('archive')
+    await meet()
+    await at(ada, peer => moveEntry(dishes(peer), '1', { to: archive(peer) }))
+    await at(ada, reset(stew))
+    const both = async (peer: Peer) => [
+      (await read(peer)).value,
+      (await archive(peer).get('1')).value
+    ]
+    await at(ada, both)
+    await meet()
+    expect(await at(ben, both)).toEqual([stew, soup])
+  })
+
+  test('takes a count away once if two make it', async () => {
+    const { at, meet } = await apart()
+    for (const each of [ada, ben]) await at(each, reset({ ...stew, steps: {} }))
+    await meet()
+    const item = await at(ada, read)
+    expect([item.value, losersOf(item)]).toEqual([{ ...stew, steps: {} }, {}])
+  })
+})
