@@ -24,7 +24,11 @@ import type { PutResult } from '../../store/api/requests.ts'
 import { OutlinedEntry } from '../../store/peer/collections/outlined-entry.ts'
 import { resolveConflicts } from '../../store/peer/collections/resolve.ts'
 import { keyBytes, partBytes } from '../../store/support/key-input.ts'
-import { mustNameExpiry, mustNameExpiryOfUndo } from '../../store/support/named-expiry.ts'
+import {
+  asEntryPut,
+  mustNameExpiry,
+  mustNameExpiryOfUndo
+} from '../../store/support/named-expiry.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
@@ -129,7 +133,7 @@ export async function putEntry(call: Call): Promise<Reply> {
     return call.adding(key, (): Promise<PutResult> => {
       if (kind === 'data type') return collection.put(id, value, options)
       if (context !== undefined) return collection.put(id, context, value, options)
-      return collection.update(id, () => value, { expiresAt: Infinity, ...options })
+      return collection.update(id, () => value, { expiresAt: Infinity, ...asEntryPut(options) })
     })
   })
   return writeReply(kind, result)

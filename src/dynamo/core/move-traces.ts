@@ -16,7 +16,7 @@ import { toMapKey } from './bytes/bytes.ts'
 import { encodeUtf8 } from './bytes/codec.ts'
 import { forwardingPlacesMax, keyBytesMax } from './limits.ts'
 import { itemKey, partsOf } from './ring/two-part-key.ts'
-import { isBeginning } from './versions/overdue.ts'
+import { isAboutExpiry } from './versions/overdue.ts'
 import type { Sibling } from './versions/record.ts'
 
 /** The marks of a move's tombstone, which it has as its `expiresAtMs`. */
@@ -50,11 +50,11 @@ export function isMoveTombstone({
  */
 export function moveMissedBy(edit: Sibling, siblings: readonly Sibling[]): Sibling | undefined {
   if (edit.value === undefined) return undefined
-  // `superseded` may also have a marker of a creation time (`isBeginning`), which is no write.
+  // `superseded` may also have markers (`isAboutExpiry`), which are no writes.
   const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
     superseded.some(
       moved =>
-        !isBeginning(moved) && edit.superseded.some(({ request }) => request === moved.request)
+        !isAboutExpiry(moved) && edit.superseded.some(({ request }) => request === moved.request)
     )
   return siblings.find(each => isMoveTombstone(each) && hasTakenThisEntry(each))
 }

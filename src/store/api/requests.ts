@@ -99,8 +99,9 @@ export interface PutOptions extends WriteOptions {
    *
    * A collection's `put` over an entry that expires needs this option. Without it, the call fails
    * with `ERR_OPTIONS`, and `details.expiresAt` is the entry's time. A plain `peer.put` replaces
-   * both the old value and its expiry. An `update` after the time finds no value, and begins a new
-   * one without an expiry.
+   * both the old value and its expiry. A named expiry holds beside a concurrent edit that names
+   * none, and of two named ones the longer holds. An `update` after the time finds no value, and
+   * begins a new one without an expiry.
    * @default never for a `put`; an `update` keeps the expiry that it reads
    */
   readonly expiresAt?: number | undefined
@@ -141,6 +142,11 @@ export interface SiblingInfo {
   readonly hybridTime: number
   /** When it expires, in milliseconds since 1970. A delete has it if an expiry caused it. */
   readonly expiresAt: number | undefined
+  /**
+   * Equal for two writes if they have kept the same naming of an expiry. It is missing if nobody
+   * has named one for this key.
+   */
+  readonly expiryOrigin?: string
   /** True for the delete with which `moveEntry` has taken an entry away. */
   readonly isMove?: true
   /**

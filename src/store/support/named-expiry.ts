@@ -3,6 +3,19 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 
 /**
+ * A private key in a call's options, which is true for a collection's put that names no expiry. The
+ * symbol is global, because a bundle may have several copies of this file.
+ */
+export const omitsExpiry: unique symbol = Symbol.for('dynamesh.omitsExpiry')
+
+/** Marks the options of a collection's put if they name no expiry. */
+export function asEntryPut<Options extends { readonly expiresAt?: number | undefined } | undefined>(
+  options: Options
+): Options {
+  return { ...options, [omitsExpiry]: options?.expiresAt === undefined }
+}
+
+/**
  * Refuses a put that names no expiry, if the siblings that it replaces have one. Neither default
  * would be safe. If the put lifted the expiry, an edit of a guest's door code would make that code
  * permanent. If it kept the expiry, a reservation that has just been confirmed would still be

@@ -10,6 +10,7 @@ import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
 import { checkLink, formerLinks } from './link-change.ts'
+import { omitsExpiry } from './named-expiry.ts'
 import { networkGate } from './network-gate.ts'
 import { resolutionOption } from './resolution-option.ts'
 import { startsFrozen } from './starts-frozen.ts'
@@ -17,6 +18,7 @@ import { startsFrozen } from './starts-frozen.ts'
 /** Options that the library passes to itself. They are symbols, and are not reported as unknown. */
 const privateOptions: readonly symbol[] = [
   writeStep,
+  omitsExpiry,
   resolutionOption,
   startsFrozen,
   networkGate,

@@ -109,8 +109,8 @@ const ofTabs: readonly PlantedBug[] = [
     name: 'named-expiry-cuts-merged-value',
     breaks: 'an edit that names an expiry gives it to the concurrent value that it is merged with',
     file: 'store/peer/collections/entry-write.ts',
-    find: '[...unseenIn(others, base), own]',
-    replace: '[...unseenIn(others, others), own]',
+    find: 'unseenIn(others, base).filter(isNamedSince)',
+    replace: 'unseenIn(others, others).filter(isNamedSince)',
     foundBy: 'simulated/store/collections/merged-expiries.test.ts'
   },
   {

@@ -51,6 +51,8 @@ export interface Edit extends EntryAddress, Author {
   madeAtMs: number
   /** When its value expires, in virtual time. */
   expiresAtMs: number
+  /** True for an update whose call names `Infinity`. */
+  removesExpiry: boolean
   outcome: EditOutcome
   /** True while a later page repeats its call. */
   isBeingRepeated: boolean
@@ -136,6 +138,7 @@ export class Edits {
       begins: 'no',
       madeAtMs: Infinity,
       expiresAtMs: Infinity,
+      removesExpiry: false,
       outcome: 'under way',
       isBeingRepeated: false,
       storedAtMs: Infinity,

@@ -273,7 +273,8 @@ export class Screen {
     const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
     const isRevived = (edit: Edit): boolean =>
-      isOverdue([edit], scene.nowMs + 1) && !isOverdue(edits, scene.nowMs)
+      (isOverdue([edit], scene.nowMs + 1) || this.#checks.mayHaveExpiredWithPut(edit)) &&
+      !isOverdue(edits, scene.nowMs)
     // An edit that wins over a delete brings back all edits that it contains. If the winning edit
     // is this tab's own, its call must have begun before the delete was shown.
     const isCarried = (edit: Edit): boolean =>

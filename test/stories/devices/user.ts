@@ -166,6 +166,7 @@ export class User {
       this.#scene.profile.habits.renews === true
         ? random.below(4) === 0
         : this.#removesExpiryOf(place)
+    edit.removesExpiry = removesExpiry
     const idOption = requestId === undefined ? undefined : { requestId }
     const options = removesExpiry ? { expiresAt: Infinity } : idOption
     const call: Call = callingPage => {

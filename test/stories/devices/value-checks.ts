@@ -114,8 +114,24 @@ export class ValueChecks {
     // An edit that failed was shown on its own device until then, so it counts here too.
     return (
       edit.expiresAtMs <= scene.nowMs + 1 ||
+      this.mayHaveExpiredWithPut(edit) ||
       scene.edits.replacersOf(edit).some(other => other.outcome !== 'void')
     )
+  }
+
+  /**
+   * True for an update that names no expiry, and so takes the one that a concurrent put has named,
+   * if that time has come since the update was made.
+   */
+  mayHaveExpiredWithPut(edit: Edit): boolean {
+    if (edit.kind !== 'update' || edit.begins !== 'no' || edit.removesExpiry) return false
+    const { edits, nowMs } = this.#scene
+    const isConcurrentPut = (other: Edit): boolean =>
+      other.kind === 'put' && other.outcome !== 'void' && !edit.saw.has(other)
+    return edits
+      .at(edit)
+      .filter(isConcurrentPut)
+      .some(({ expiresAtMs }) => edit.calledAtMs < expiresAtMs && expiresAtMs <= nowMs + 1)
   }
 
   /**

@@ -20,32 +20,23 @@
  * When that list grows too long, the entries at its end are cut off. So each writer moves the
  * marker to the front of the list again. A key that never had an expiry has no marker.
  */
-import type { Actor, RequestId } from '../identifiers.ts'
+import type { RequestId } from '../identifiers.ts'
 import { seenWritesMax } from '../limits.ts'
-import type { Dot } from './dot.ts'
+import { unconfirmedDot } from './dot.ts'
+import { withOrigins } from './expiry-origins.ts'
 import { beginningOf, beginningPrefix, isBeginning, type Beginning } from './overdue.ts'
 import { maximalSiblings, seenOf, type Seen, type StoredRecord } from './record.ts'
 
 /**
- * A placeholder for an entry of a sibling's superseded writes that has no real dot. A creation
- * marker is such an entry. So is a write that a client claims to supersede, and that the owner
- * cannot confirm (`client-dots.ts`).
- *
- * No context covers this dot. An actor is a replica's id (16 hexadecimal digits) and a number (8
- * digits), and this actor has the id 0, which no replica has. Its number, 2, only tells it from the
- * other reserved dots, such as `unknownDot`.
- *
- * A collection's change feed saves space by leaving out superseded writes that the record's context
- * covers anyway. It always sends the entries with this dot, so the marker reaches the devices.
- */
-export const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
-
-/**
- * The context for a caller who may write next, with its creation marker. `shown` is a record
- * without expired values, and `wallMs` the time by the servers' clocks.
+ * The context for a caller who may write next, with its creation marker and the origins of its
+ * expiry (`expiry-origins.ts`). `shown` is a record without expired values, and `wallMs` the time
+ * by the servers' clocks.
  */
 export function seenByWriter(shown: StoredRecord, wallMs: number, earlier?: Seen): Seen {
-  const seen = seenOf(shown, earlier)
+  return withOrigins(withBeginning(seenOf(shown, earlier), shown, wallMs), maximalSiblings(shown))
+}
+
+function withBeginning(seen: Seen, shown: StoredRecord, wallMs: number): Seen {
   const { siblings } = shown
   const usesExpiry = siblings.some(
     ({ superseded, expiresAtMs }) => expiresAtMs !== undefined || superseded.some(isBeginning)

@@ -24,8 +24,7 @@ import {
   type ReplicaId,
   type RequestId
 } from '../identifiers.ts'
-import { unconfirmedDot } from './beginning.ts'
-import type { Dot } from './dot.ts'
+import { unconfirmedDot, type Dot } from './dot.ts'
 import type { SupersededWrite } from './record.ts'
 
 /**

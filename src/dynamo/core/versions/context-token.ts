@@ -27,7 +27,7 @@ import { hmacSha256 } from '../bytes/hmac.ts'
 import { contextTokenBytesMax } from '../limits.ts'
 import { plainKeyOf, readFirstContext } from './earlier-releases/first-format.ts'
 import { nothingSeen, nothingSuperseded, type Seen } from './record.ts'
-import { readSeen } from './record-codec.ts'
+import { readSeen } from './seen-reading.ts'
 import { VERSION, MAC_BYTES, type ContextSeal, sealWithKey, macOf } from './context-seal.ts'
 
 const HEAD_BYTES = 9

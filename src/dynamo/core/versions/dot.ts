@@ -45,3 +45,17 @@ export function parseDot(text: string): Dot {
  * is the dot of no real write.
  */
 export const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }
+
+/**
+ * A placeholder for an entry of a sibling's superseded writes that has no real dot. A creation
+ * marker is such an entry. So is a write that a client claims to supersede, and that the owner
+ * cannot confirm (`client-dots.ts`).
+ *
+ * No context covers this dot. An actor is a replica's id (16 hexadecimal digits) and a number (8
+ * digits), and this actor has the id 0, which no replica has. Its number, 2, only tells it from the
+ * other reserved dots, such as `unknownDot`.
+ *
+ * A collection's change feed saves space by leaving out superseded writes that the record's context
+ * covers anyway. It always sends the entries with this dot, so the marker reaches the devices.
+ */
+export const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }

@@ -8,6 +8,7 @@
  * Ada's stays expired. A value's creation marker, its *beginning* (`beginning.ts`), tells the two
  * cases apart.
  */
+import { afterCuts, isExpiryMarker, ownMarkerOf } from './expiry-origins.ts'
 import { wallTimeMs } from './hybrid-clock.ts'
 import {
   maximalSiblings,
@@ -28,12 +29,14 @@ export type Beginning = { readonly generation: number; readonly createdMs: numbe
  * none. The dots (version ids) stay, so a write that has read the result supersedes the expired
  * values. The result is only for showing: never store it, merge it or send it.
  *
- * A value outlives its expiry while a concurrent one {@link renews} it.
+ * A value outlives its expiry while a concurrent one {@link renews} it. A value whose writer has
+ * only kept an expiry gets the one that a concurrent writer has named (`expiry-origins.ts`).
  */
 export function withoutOverdue<Value extends ValueSize>(
-  record: StoredRecord<Value>,
+  stored: StoredRecord<Value>,
   wallMs: number
 ): StoredRecord<Value> {
+  const record = withCutExpiries(stored)
   const isAlive = ({ value, expiresAtMs = Infinity }: Sibling): boolean =>
     value !== undefined && expiresAtMs > wallMs
   const isExpired = (sibling: Sibling): boolean =>
@@ -50,6 +53,14 @@ export function withoutOverdue<Value extends ValueSize>(
   }
 }
 
+function withCutExpiries<Value extends ValueSize>(
+  record: StoredRecord<Value>
+): StoredRecord<Value> {
+  if (record.siblings.length < 2) return record
+  const siblings = record.siblings.map(sibling => afterCuts(sibling, record.siblings))
+  return siblings.every(each => record.siblings.includes(each)) ? record : { ...record, siblings }
+}
+
 /**
  * True if the unexpired value `live` keeps the expired value `due` visible. It does so if both are
  * versions of the same thing, such as one cart. It does not if `live` was created anew, either
@@ -59,8 +70,16 @@ export function withoutOverdue<Value extends ValueSize>(
  * finds the key deleted makes a new marker, with the next generation and the present time. So
  * `live` counts as created after a delete if both its generation and its creation time are higher
  * than those of `due`.
+ *
+ * Nor does `live` renew `due` if it has no history in common with it, and nobody has named its
+ * expiry. Ben's blind booking stays, and Ada's door code still ends. Her value must have an origin
+ * marker for that, so that what 0.10.0 has stored keeps its meaning.
  */
 function renews(live: Sibling, due: Sibling): boolean {
+  const isBlind = !live.superseded.some(
+    write => isBeginning(write) || due.superseded.some(({ request }) => request === write.request)
+  )
+  if (isBlind && !live.expiresAtMs && ownMarkerOf(due)) return false
   const { generation, createdMs } = beginningOf(live)
   const { generation: dueGeneration, createdMs: dueCreatedMs } = beginningOf(due)
   const beganBeforeExpiry = createdMs < (due.expiresAtMs as number)
@@ -107,4 +126,9 @@ export function keptExpiryMs(
     value === undefined ? [] : [expiresAt]
   )
   return times.includes(0) ? 0 : Math.max(0, ...times)
+}
+
+/** True for an entry of a list of superseded writes that is about the expiry, and is no write. */
+export function isAboutExpiry(write: SupersededWrite): boolean {
+  return isBeginning(write) || isExpiryMarker(write)
 }

@@ -15,7 +15,7 @@ import { actorOf, requestOf, type ReplicaId, type RequestId } from '../identifie
 import { supersededWritesMax } from '../limits.ts'
 import { withDots, withoutDots } from './causal-context.ts'
 import { formatDot } from './dot.ts'
-import { isBeginning } from './overdue.ts'
+import { isAboutExpiry } from './overdue.ts'
 import { emptyRecord, expiring, mergeRecords, namesOf, type StoredRecord } from './record.ts'
 
 /**
@@ -39,12 +39,12 @@ export function tombstoneOfPredecessors({
   const dot = { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 }
   // A write that was retried may exist under a second dot, which the context does not cover. Only
   // its request id shows that it is the same write. So the tombstone also lists the request ids
-  // that the siblings have superseded. Two kinds of id are left out: the markers that hold a
-  // value's creation time (`isBeginning`), which are no writes, and the siblings' own ids, because
+  // that the siblings have superseded. Two kinds of id are left out: the markers of a value's
+  // creation time and expiry (`isAboutExpiry`), which are no writes, and the siblings' own ids, because
   // the tombstone must not supersede the siblings.
   const superseded = namesOf(siblings, [], Infinity)
     .filter(
-      write => !isBeginning(write) && !siblings.some(({ request }) => request === write.request)
+      write => !isAboutExpiry(write) && !siblings.some(({ request }) => request === write.request)
     )
     .slice(0, supersededWritesMax)
   const tombstone = {

@@ -11,6 +11,18 @@
 import { encodeMarker, withMarker } from './beginning.ts'
 import { beginningOf, isBeginning } from './overdue.ts'
 import type { Seen, SupersededWrite } from './record.ts'
+import { isExpiryMarker, withExpiryMarkers } from './expiry-origins.ts'
+import { withoutOrigins, withOwnOrigin, type ExpiringPut } from './put-expiry.ts'
+
+/** The context that a put sends, with its creation marker and the origin of its expiry. */
+export function seenByPut(seen: Seen, put: ExpiringPut): Seen {
+  const markers = seen.writes.filter(isExpiryMarker)
+  const { context, writes } = withBeginning(
+    { ...seen, writes: withExpiryMarkers(seen.writes, []) },
+    put
+  )
+  return withOwnOrigin({ context, writes: withExpiryMarkers(writes, markers) }, put)
+}
 
 /**
  * Returns the context of a put with the right marker:
@@ -18,19 +30,22 @@ import type { Seen, SupersededWrite } from './record.ts'
  * - Her context has only a marker, and names no real write. Such a context means that the value has
  *   expired or was deleted, so the put begins a new value, with a new marker. A page that is still
  *   starting gives such a context (`store/peer/tabs/early-reads.ts`).
- * - She has read no marker. If the put has an expiry, it makes the key's first marker.
+ * - She has read no marker. If the put has an expiry, or names `Infinity`, it makes the key's first
+ *   marker.
  */
-export function seenByPut(seen: Seen, wallMs: number, expiresAtMs: number): Seen {
+function withBeginning(seen: Seen, { wallMs, expiresAtMs, intent }: ExpiringPut): Seen {
   if (seen.writes.some(isBeginning)) {
     const isValueGone = seen.writes.every(isBeginning)
     return isValueGone ? afterEnd(seen, wallMs) : seen
   }
   const first = { generation: 0, createdMs: wallMs }
-  return expiresAtMs > 0 ? withMarker(seen, encodeMarker(first, expiresAtMs)) : seen
+  const usesExpiry = expiresAtMs > 0 || intent === 'named'
+  return usesExpiry ? withMarker(seen, encodeMarker(first, expiresAtMs || Infinity)) : seen
 }
 
 /** Gives a context the next generation's marker, so that a put with it begins a new value. */
-export function afterEnd(seen: Seen, wallMs: number): Seen {
+export function afterEnd(ended: Seen, wallMs: number): Seen {
+  const seen = withoutOrigins(ended)
   if (!seen.writes.some(isBeginning)) return seen
   const { generation } = beginningOf({ superseded: seen.writes, wallTime: 0 })
   return withMarker(seen, encodeMarker({ generation: generation + 1, createdMs: wallMs }))
@@ -44,4 +59,12 @@ export function afterEnd(seen: Seen, wallMs: number): Seen {
 export function beginningFirst(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   const own = writes.find(isBeginning)
   return own === undefined ? writes : [own, ...writes.filter(write => !isBeginning(write))]
+}
+
+/**
+ * Shortens a context's list to its limit. The creation marker stays at its front, and the expiry
+ * markers at its end.
+ */
+export function shortened(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
+  return withExpiryMarkers(beginningFirst(writes), writes.filter(isExpiryMarker))
 }

@@ -11,9 +11,9 @@
  * lowest stamps.
  */
 import { assert } from '../errors.ts'
-import { contextActorsMax, seenWritesMax } from '../limits.ts'
+import { contextActorsMax, supersededWritesMax } from '../limits.ts'
 import { appended, filtered, mapped } from '../containers/short-list.ts'
-import { beginningFirst } from './put-beginning.ts'
+import { shortened } from './put-beginning.ts'
 import { covers, nextStamp, truncated, withDots, type CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
 import {
@@ -31,6 +31,7 @@ import {
   type ValueSize
 } from './record.ts'
 import { candidatesMax, remembered } from './remembered-writes.ts'
+import { isExpiryMarker } from './expiry-origins.ts'
 
 /**
  * Returns the record after a write by someone who had seen `context`. It merges the write's delta
@@ -74,9 +75,16 @@ export function deltaOf<Value extends ValueSize>(
     dot
   )
   // The new sibling lists the earlier requests that it supersedes, shortened to what it can hold.
-  const superseded = remembered(
-    filtered(namesOf(dropped, writes, candidatesMax), earlier => earlier.request !== request)
+  // Only its own expiry markers follow them, and not those of the earlier writes.
+  const markers = filtered(writes, isExpiryMarker)
+  const names = remembered(
+    filtered(
+      namesOf(dropped, writes, candidatesMax),
+      earlier => earlier.request !== request && !isExpiryMarker(earlier)
+    ),
+    supersededWritesMax - markers.length
   )
+  const superseded = markers.length === 0 ? names : [...names, ...markers]
   const sibling = { dot, request, wallTime, clusterMs, value, superseded, ...expiring(expiresAtMs) }
   return {
     context: withDots(context, seen, nextStamp(record.context, context)),
@@ -109,10 +117,7 @@ export function seenAfterPut(
   const others = writes.filter(write => write.request !== request)
   return {
     context: afterPut(context, dot, stamp),
-    // The list is cut to its limit. For a value that expires, one entry is no write, but a marker
-    // with the value's creation time, its *beginning* (`put-beginning.ts`). The marker goes first,
-    // so that it is never cut off.
-    writes: beginningFirst([{ request, dot }, ...others]).slice(0, seenWritesMax)
+    writes: shortened([{ request, dot }, ...others])
   }
 }
 

@@ -27,7 +27,7 @@ import { dotBytesMax, readContext, readDot, writeContext, writeDot } from './con
 import { compareDots, type Dot } from './dot.ts'
 import { StoreError } from '../errors.ts'
 import { identifierBytes, type RequestId } from '../identifiers.ts'
-import { frameBytesMax, seenWritesMax, supersededWritesMax, valueBytesMax } from '../limits.ts'
+import { frameBytesMax, supersededWritesMax, valueBytesMax } from '../limits.ts'
 import {
   expiring,
   nothingSuperseded,
@@ -167,23 +167,4 @@ function checkSiblings(context: CausalContext, siblings: readonly Sibling[]): vo
 
 export function malformed(what: string): StoreError {
   return new StoreError('ERR_WIRE_MALFORMED', `The bytes are not a valid record: ${what}.`)
-}
-
-const REPEATED_WRITES = [2] as const
-
-/** Reads what a caller has seen to the end of its message. */
-export function readSeen(reader: Reader): Seen {
-  let context: CausalContext | undefined
-  const writes: SupersededWrite[] = []
-  for (
-    let field = reader.field(REPEATED_WRITES);
-    field !== 0;
-    field = reader.field(REPEATED_WRITES)
-  ) {
-    if (field === 1) context = readContext(reader.message(frameBytesMax))
-    else if (field === 2) writes.push(readSuperseded(reader))
-    else reader.unknown(field)
-  }
-  if (context === undefined) throw malformed('what was seen lacks its context')
-  return { context, writes: namedWrites(writes, seenWritesMax) }
 }

@@ -359,21 +359,6 @@ export function compareValues(a: Sibling, b: Sibling): number {
     : lengthDifference
 }
 
-/**
- * The time at which the record expires, which is the latest expiry of its shown values. It is
- * `undefined` if one of them never expires. Siblings expire together because readers merge them,
- * and would see an edit undone if one sibling went before the others.
- */
-export function recordExpiryMs(record: StoredRecord | undefined): number | undefined {
-  let lastMs: number | undefined
-  for (const { value, expiresAtMs } of maximalSiblings(record ?? emptyRecord)) {
-    if (value === undefined) continue
-    if (expiresAtMs === undefined) return undefined
-    lastMs = Math.max(lastMs ?? 0, expiresAtMs)
-  }
-  return lastMs
-}
-
 /** Bytes of all values of a record. */
 export function valueBytes(record: StoredRecord): number {
   let bytes = 0

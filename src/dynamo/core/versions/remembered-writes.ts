@@ -47,16 +47,19 @@ const evictionRules: readonly EvictionRule[] = [
   () => true
 ]
 
-/** Shortens a list of ids, latest first, to what a sibling can hold. */
-export function remembered(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
-  if (writes.length <= supersededWritesMax) return writes
+/** Shortens a list of ids, latest first, to `max` of them. */
+export function remembered(
+  writes: readonly SupersededWrite[],
+  max: number = supersededWritesMax
+): readonly SupersededWrite[] {
+  if (writes.length <= max) return writes
   const kept = writes.slice(0, candidatesMax)
   // A fast path. A request id normally begins with its writer's id, but one that a caller has
   // chosen looks like a writer of its own. If all writers differ, the rules below would only cut
   // off the oldest ids, and their searches would cost ten times as much as the write.
-  if (areUnrelated(kept)) return kept.slice(0, supersededWritesMax)
+  if (areUnrelated(kept)) return kept.slice(0, max)
   for (const isEvictable of evictionRules) {
-    for (let at = kept.length - 1; at >= latestWritesMin && kept.length > supersededWritesMax; at--)
+    for (let at = kept.length - 1; at >= latestWritesMin && kept.length > max; at--)
       if (isEvictable(kept[at] as SupersededWrite, at, kept)) kept.splice(at, 1)
   }
   return kept

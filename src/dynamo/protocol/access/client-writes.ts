@@ -13,7 +13,6 @@
  * (`dynamo/core/versions/record.ts`).
  */
 import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
-import { unconfirmedDot } from '../../core/versions/beginning.ts'
 import {
   counterOf,
   covers,
@@ -21,7 +20,7 @@ import {
   withDots,
   type CausalContext
 } from '../../core/versions/causal-context.ts'
-import { compareDots, unknownDot, type Dot } from '../../core/versions/dot.ts'
+import { compareDots, unconfirmedDot, unknownDot, type Dot } from '../../core/versions/dot.ts'
 import { nameOfWatermark, resentSiblingsIn } from '../../core/versions/lost-dots.ts'
 import { descends } from '../../core/versions/order.ts'
 import type { Seen, StoredRecord, SupersededWrite } from '../../core/versions/record.ts'

@@ -70,6 +70,7 @@ import { afterSeries, withSeries } from '../../core/versions/series-in-records.t
 import type { Prng } from '../../core/prng.ts'
 import { filtered, mapped } from '../../core/containers/short-list.ts'
 import { clientMintingId } from '../../core/versions/client-dots.ts'
+import { withoutUnreadOrigin } from '../../core/versions/put-expiry.ts'
 import { confirmedRecord, confirmedSeen } from '../access/client-writes.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
@@ -747,7 +748,7 @@ function withEvent<Value extends ValueSize>(
 /** What a write supersedes: what its writer had seen, and the earlier edits of its series. */
 function supersededBy({ value, seen, series }: PutCall, copy: StoredRecord): Seen {
   const isDelete = value === undefined
-  return withSeries(isDelete ? withTombstones(seen, copy) : seen, series)
+  return withSeries(isDelete ? withTombstones(seen, copy) : withoutUnreadOrigin(seen), series)
 }
 
 /** Concurrent deletes are equivalent, so a new one supersedes them once there are many. */

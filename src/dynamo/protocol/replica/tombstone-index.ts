@@ -11,7 +11,8 @@
  * value when it first saw the row, and counts the delete's age from then.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
-import { isDeleted, recordExpiryMs, type StoredRecord } from '../../core/versions/record.ts'
+import { isDeleted, type StoredRecord } from '../../core/versions/record.ts'
+import { recordExpiryMs } from '../../core/versions/record-expiry.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import {
   decodeRow,

@@ -15,7 +15,8 @@
  * made for a change event. If the read fails, the write goes on without it.
  *
  * With or without a validator, a client's edit is refused if its entry has moved to where the edit
- * cannot follow (`late-edits.ts`).
+ * cannot follow (`late-edits.ts`). So is its put over an expiring value that it had not read
+ * (`unread-expiry.ts`).
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -46,6 +47,7 @@ import {
 import type { OpenReads } from './open-reads.ts'
 import type { OpenPutsDependencies } from './open-puts.ts'
 import type { PutAnswer } from './put-coordinator.ts'
+import { meetsUnreadExpiry, unreadExpiryVerdict } from './unread-expiry.ts'
 
 export interface CheckedPutsDependencies extends OpenPutsDependencies {
   readonly writeCheck: WriteCheck
@@ -203,6 +205,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // after the validator's call decide how wide a read must be before a refusal counts.
     const mayLag = read === noRead && !isAlone
     if (move === 'closed') attempt.verdict = lateEditVerdict
+    else if (meetsUnreadExpiry(before, delta, seen, wallMs)) attempt.verdict = unreadExpiryVerdict
     else if (validator === undefined) return true
     // A record is not whole if it lacks large values, which have rows of their own. The validator
     // cannot judge it, so the write is deferred for now. `#onAnswer` then reads the key, which

@@ -62,7 +62,8 @@ import { positionBytes } from '../../core/ring/position.ts'
 import { dotBytesMax, readDot, writeDot } from '../../core/versions/context-codec.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { Seen, StoredRecord } from '../../core/versions/record.ts'
-import { readRecord, readSeen, writeSeen } from '../../core/versions/record-codec.ts'
+import { readRecord, writeSeen } from '../../core/versions/record-codec.ts'
+import { readSeen } from '../../core/versions/seen-reading.ts'
 import { recordBytesGuess, writeRecord } from '../../core/versions/record-writing.ts'
 import {
   bool,

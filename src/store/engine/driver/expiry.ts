@@ -22,7 +22,10 @@ import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { expiryBatchMax } from '../../../dynamo/core/limits.ts'
 import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
-import { recordExpiryMs, seenOf, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { seenOf, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { recordExpiryMs } from '../../../dynamo/core/versions/record-expiry.ts'
+import { withOrigins } from '../../../dynamo/core/versions/expiry-origins.ts'
+import { withoutOrigins } from '../../../dynamo/core/versions/put-expiry.ts'
 import { decodeRow, prefixes, rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { clockDistrustMs } from '../../../dynamo/protocol/membership/server-clocks.ts'
 import { ownersOf } from '../../../dynamo/protocol/partition/routing.ts'
@@ -206,7 +209,8 @@ export class Expiry {
     if (record === undefined || recordExpiryMs(record) !== atMs)
       return this.#dropIfStale(key, atMs, indexRowKey)
     if (!this.#isCertainlyDue(record, atMs)) return
-    const seen = seenOf(record)
+    // The tombstone keeps the cuts, so that an edit which arrives late expires too.
+    const seen = withoutOrigins(withOrigins(seenOf(record), record.siblings))
     const request = requestOf(toHex(random.bytes(16)) as RequestId, undefined)
     const put = {
       key,

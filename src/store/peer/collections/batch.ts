@@ -10,6 +10,7 @@ import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { batchBytesMax, batchWritesMax } from '../../../dynamo/core/limits.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
 import { namedKey } from '../../support/key-names.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -57,10 +58,21 @@ export interface Step {
   readonly spares?: (sibling: SiblingInfo) => boolean
   /** 0 for never. `undefined` keeps the expiry that was read. */
   expiresAtMs?: number | undefined
+  /** What the caller of a put has said about the expiry. */
+  readonly expiryIntent?: ExpiryIntent | undefined
   /** Only for the delete of an entry. */
   readonly noteDelete?: Format<unknown>['noteDelete']
   /** Only for an entry with a history. */
   readonly recording?: Recording | undefined
+}
+
+/** The steps of a key make one write, which has named its expiry if any of them has. */
+function expiryIntentOf(steps: readonly Step[]): ExpiryIntent | undefined {
+  const intents = steps.map(
+    ({ expiryIntent, expiresAtMs, isMove }) =>
+      expiryIntent ?? (expiresAtMs === undefined || isMove ? undefined : 'named')
+  )
+  return intents.includes('named') ? 'named' : intents.find(Boolean)
 }
 
 /** A key of a batch, and its steps in their order. */
@@ -294,7 +306,7 @@ class CollectedBatch {
         step.isUpdate && step.expiresAtMs === undefined && (!write || write.yieldsTo !== undefined)
       const yieldsTo = mayBeRewrite && value ? rewrites.get(value) : undefined
       const isStep = steps.some(({ format }) => format?.isStep)
-      write = { ...plan, value, expiresAtMs, isStep, yieldsTo }
+      write = { ...plan, value, expiresAtMs, isStep, yieldsTo, expiryIntent: expiryIntentOf(steps) }
       // With a `base`, the outbox can rebase a rejected write, which keeps only this device's own
       // edits. A moved entry must arrive whole, so its write gets no `base`.
       if (step.isMove) write = { ...write, base: undefined }
@@ -382,6 +394,7 @@ class CollectedBatch {
     this.add(batchKey, {
       valueAfter: withNamedExpiry(valueAfter, expiresAtMs, covered, editor),
       expiresAtMs: expiresAtMs ?? 0,
+      expiryIntent: expiresAtMs === undefined ? 'omitted' : 'named',
       format,
       recording
     })
@@ -446,9 +459,13 @@ class CollectedBatch {
       case 'put': {
         const context = contextInput(input[0])
         const value = valueBytes(input[1])
-        const expiresAtMs = this.#expiryOf(input[2]) ?? 0
+        const expiresAtMs = this.#expiryOf(input[2])
+        const expiryIntent = expiresAtMs === undefined ? 'none' : 'named'
         this.#copiedBytes += value.length
-        return this.add({ key, context }, { valueAfter: constantStep(value), expiresAtMs })
+        return this.add(
+          { key, context },
+          { valueAfter: constantStep(value), expiresAtMs: expiresAtMs ?? 0, expiryIntent }
+        )
       }
       case 'update': {
         mustBeChange(input[0])

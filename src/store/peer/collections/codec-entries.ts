@@ -13,7 +13,7 @@
 import { codecMovesIn, type CodecMove } from '../../../dynamo/core/codec-moves.ts'
 import { latestWritesMin, supersededWritesMax } from '../../../dynamo/core/limits.ts'
 import { codecMoveMissedBy, type EntryPath } from '../../../dynamo/core/move-traces.ts'
-import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import { isSeries } from '../../../dynamo/core/versions/series.ts'
 import type { CodecCollectionOptions } from '../../api/collections.ts'
@@ -127,7 +127,7 @@ export class CodecEntries {
       ? stored.flatMap(each => (each !== sibling && each.value ? each.superseded : []))
       : []
     const requests = [sibling, ...sibling.superseded.slice(0, isFull ? latestWritesMin : undefined)]
-      .filter(write => !isBeginning(write) && !isSeries(write.request))
+      .filter(write => !isAboutExpiry(write) && !isSeries(write.request))
       .map(({ request }) => request)
       .filter(request => isDeparture(request) || spared.every(each => each.request !== request))
 

@@ -72,7 +72,7 @@ import {
 } from './formats.ts'
 import { jsonCopy } from './json-codec.ts'
 import type { Strays } from './strays.ts'
-import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
+import { asEntryPut, mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
 import type { BeforeDeletes, ClearedPage, PageHooks } from '../service/clear.ts'
@@ -267,7 +267,7 @@ export class Collections {
         const change = { isPut: true, valueAfter }
         const expiresAt = options?.expiresAt ?? Infinity
         return this.amending.after(() =>
-          editor.write(key, format, change, { ...options, expiresAt })
+          editor.write(key, format, change, { ...asEntryPut(options), expiresAt })
         )
       },
       update: this.#updateMethod(list, definition, formats),
@@ -416,7 +416,7 @@ export class Collections {
             key,
             { surviving: survivorsOf(context), value: stored },
             options,
-            () => peer.put(key, context, stored, withStepFlag(named, entryFormat))
+            () => peer.put(key, context, stored, withStepFlag(asEntryPut(named), entryFormat))
           )
         }
         if (sealed === undefined) return put(bytes, options)

@@ -260,8 +260,8 @@ export class EntryWrite<Value> {
   /**
    * The expiry of a result that is merged with what others have written since the change ran. The
    * latest expiry of the merged values counts. So if Ann's edit names an hour, and Ben's concurrent
-   * value never expires, the merge never expires. If the call names an expiry, the siblings that
-   * the change has seen do not count, because it replaces them.
+   * edit names `Infinity`, the merge never expires. If the call names an expiry, it replaces that
+   * of the siblings on its screen. So those do not count, nor do others that have only kept theirs.
    *
    * An edit that names none says nothing about the expiry. If Ann has added one since Ben's screen
    * was drawn, his tick keeps hers. But an expiry counts as added only if its sibling is later than
@@ -269,8 +269,12 @@ export class EntryWrite<Value> {
    * expiry that was lifted since.
    */
   #mergedExpiryMs({ base, own }: AppliedChange, others: Siblings): number {
+    const isNamedSince = ({ expiresAt, expiryOrigin }: SiblingInfo): boolean =>
+      !base.some(
+        each => each.value && each.expiresAt === expiresAt && each.expiryOrigin === expiryOrigin
+      )
     if (this.#dependencies.request.expiresAtMs !== undefined)
-      return keptExpiryMs([...unseenIn(others, base), own])
+      return keptExpiryMs([...unseenIn(others, base).filter(isNamedSince), own])
     const expiresSince = ({ value, hybridTime, expiresAt }: SiblingInfo): boolean =>
       expiresAt !== undefined &&
       value !== undefined &&

@@ -22,7 +22,7 @@
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { isMoveTombstone, moveMissedBy, moveTombstone } from '../../../dynamo/core/move-traces.ts'
 import { compareDots, formatDot, unknownDot } from '../../../dynamo/core/versions/dot.ts'
-import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { isRewriteMarker } from '../../../dynamo/core/versions/rewrites.ts'
 import { isSeries } from '../../../dynamo/core/versions/series.ts'
@@ -158,7 +158,7 @@ function wasStoredFirst({ dot }: SupersededWrite, moves: readonly KnownMove[]): 
 function writesOf(sibling: Sibling): readonly SupersededWrite[] {
   const isWrite = (each: SupersededWrite): boolean =>
     !isProvisional(each.dot) ||
-    (!isBeginning(each) && !isSeries(each.request) && !isRewriteMarker(each.request))
+    (!isAboutExpiry(each) && !isSeries(each.request) && !isRewriteMarker(each.request))
   return [sibling, ...sibling.superseded.filter(isWrite)]
 }
 

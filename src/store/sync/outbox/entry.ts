@@ -41,6 +41,8 @@ import {
 } from '../../../dynamo/core/versions/lost-dots.ts'
 import { deltaOf, afterPut } from '../../../dynamo/core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../../dynamo/core/versions/series.ts'
+import { isExpiryMarker, withExpiryMarkers } from '../../../dynamo/core/versions/expiry-origins.ts'
+import { markersOf, withoutUnreadOrigin } from '../../../dynamo/core/versions/put-expiry.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
@@ -291,7 +293,13 @@ export class OutboxEntry implements Write {
     // The list is cut at its end. For a value that expires, one item of the list is no write, but a
     // marker that says when the value was created. `beginningFirst` moves that marker to the front,
     // so that it is not cut off.
-    this.seen = { context, writes: beginningFirst([...names.values()]).slice(0, seenWritesMax) }
+    this.#setSeen(context, beginningFirst([...names.values()]))
+  }
+
+  /** Shortens `writes` to their limit. The entry keeps its own expiry markers, and takes no others. */
+  #setSeen(context: Seen['context'], writes: readonly SupersededWrite[]): void {
+    const markers = this.seen.writes.filter(isExpiryMarker)
+    this.seen = { context, writes: withExpiryMarkers(writes, markers) }
   }
 
   /**
@@ -336,26 +344,35 @@ export class OutboxEntry implements Write {
     const { context, writes } = this.seen
     const all = [...writes.slice(0, 1), ...names, ...writes.slice(1)]
     const distinct = new Map(all.map(write => [write.request, write]))
-    this.seen = { context, writes: [...distinct.values()].slice(0, seenWritesMax) }
+    this.#setSeen(context, [...distinct.values()])
   }
 
   /**
    * Returns `seen` with `follows` added to it, which is the form that a put carries to the owners.
    * A put has space for `seenWritesMax` request ids, which the two lists must share. If both are
-   * long, each gets half of that space. If one needs less, the other may use the rest.
+   * long, each gets half of that space. If one needs less, the other may use the rest. The
+   * expiry markers (`put-expiry.ts`) take their space first.
    */
   get seenToSend(): Seen {
-    const { context, writes } = this.seen
-    if (this.follows.length === 0) return this.seen
+    const { context } = this.seen
+    if (this.follows.length === 0 && !this.seen.writes.some(isExpiryMarker)) return this.seen
+    const writes = withExpiryMarkers(this.seen.writes, [])
+    const markers = this.#expiryMarkers
+    const space = seenWritesMax - markers.length
     const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
-    const named = unnamed.slice(0, Math.max(seenWritesMax / 2, seenWritesMax - writes.length))
+    const named = unnamed.slice(0, Math.max(Math.floor(space / 2), space - writes.length))
     return {
       context,
       writes: [
-        ...writes.slice(0, seenWritesMax - named.length),
-        ...named.map(request => ({ request, dot: unknownDot }))
+        ...writes.slice(0, space - named.length),
+        ...named.map(request => ({ request, dot: unknownDot })),
+        ...markers
       ]
     }
+  }
+
+  get #expiryMarkers(): readonly SupersededWrite[] {
+    return markersOf(this.seen.writes, this.request, this.expiresAtMs)
   }
 
   /** Remembers the dot under which the owners' record has this write, if it is still waiting. */
@@ -413,7 +430,7 @@ export class OutboxEntry implements Write {
       wallTime,
       clusterMs: 0,
       value,
-      superseded: seenToSend.writes,
+      superseded: withoutUnreadOrigin(seenToSend).writes,
       ...expiring(expiresAtMs)
     }
     return { context: afterPut(seenToSend.context, dot, stamp), siblings: [sibling] }
@@ -441,7 +458,8 @@ export class OutboxEntry implements Write {
     if (covers(record.context, dot)) return record
     const writes = [
       ...this.follows.map(earlier => ({ request: earlier, dot: provisionalDot(earlier) })),
-      ...seen.writes
+      ...withExpiryMarkers(seen.writes, []),
+      ...this.#expiryMarkers
     ]
     const write = {
       dot,

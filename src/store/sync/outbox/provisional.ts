@@ -17,7 +17,7 @@ import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
 import { actorOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import type { CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
-import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
 import type { Seen, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { isProvisional, replicaOfNoPeer } from './provisional-actor.ts'
 
@@ -46,8 +46,8 @@ export function hasProvisionalDots({ vector }: CausalContext): boolean {
 /** True if a reference to a superseded write was made while that write had no real dot. */
 export function isUndotted(write: SupersededWrite): boolean {
   // The list of superseded writes can also hold a marker with the value's creation time
-  // (`isBeginning`), which is no write.
-  return isProvisional(write.dot) && !isBeginning(write)
+  // (`isAboutExpiry`), which is no write.
+  return isProvisional(write.dot) && !isAboutExpiry(write)
 }
 
 /**

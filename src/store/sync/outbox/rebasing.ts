@@ -17,7 +17,7 @@
  * touched, by path. A write has a `formerDot` if the owners had stored it, and have lost it since.
  */
 import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
-import { seenWritesMax, valueBytesMax } from '../../../dynamo/core/limits.ts'
+import { valueBytesMax } from '../../../dynamo/core/limits.ts'
 import { beginningFirst } from '../../../dynamo/core/versions/put-beginning.ts'
 import { covers, equalContexts, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
 import { resentSiblingsIn } from '../../../dynamo/core/versions/lost-dots.ts'
@@ -27,12 +27,13 @@ import { supersededBy } from '../../../dynamo/core/versions/puts.ts'
 import {
   isDeleted,
   maximalSiblings,
-  recordExpiryMs,
   seenOf,
   type Seen,
   type Sibling,
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
+import { recordExpiryMs } from '../../../dynamo/core/versions/record-expiry.ts'
+import { isExpiryMarker, withExpiryMarkers } from '../../../dynamo/core/versions/expiry-origins.ts'
 import { deviceOf } from '../../crdt/actors.ts'
 import { writtenBy } from '../../crdt/attempts.ts'
 import { decodeStore, encodeStore, textOfStore, type DotStore } from '../../crdt/dot-store.ts'
@@ -320,7 +321,7 @@ function storeIn(record: WholeRecord): DotStore | undefined {
  * write of another device. That device would think that its write has arrived, and not send it
  * again.
  */
-function seenByRebasedWrite(record: WholeRecord, { seenToSend }: OutboxEntry): Seen {
+function seenByRebasedWrite(record: WholeRecord, { seen, seenToSend }: OutboxEntry): Seen {
   // A write supersedes a sibling by covering its dot, or by naming its request id. `named` adds the
   // siblings that were sent again after a restore, and which this write has seen under their former
   // dots.
@@ -331,5 +332,6 @@ function seenByRebasedWrite(record: WholeRecord, { seenToSend }: OutboxEntry): S
   // A *beginning* is no write, but a marker in this list that says when the item was created. It
   // goes first, so that cutting the list to its limit keeps it.
   const names = beginningFirst([...seenToSend.writes.filter(isBeginning), ...writes])
-  return withoutProvisional({ context, writes: names.slice(0, seenWritesMax) })
+  const markers = seen.writes.filter(isExpiryMarker)
+  return withoutProvisional({ context, writes: withExpiryMarkers(names, markers) })
 }

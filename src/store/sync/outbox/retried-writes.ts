@@ -9,8 +9,8 @@
  * it is a later edit of that write. An entry has a `receipt` once it is acknowledged.
  */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
-import { seenWritesMax } from '../../../dynamo/core/limits.ts'
 import { nothingSeen, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
+import { shortened } from '../../../dynamo/core/versions/put-beginning.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -161,7 +161,7 @@ export class RetriedWrites {
     // attempt superseded. So the ids of those writes are copied into its `seen`, which is stored.
     const own = record.siblings.find(sibling => sibling.request === request)
     if (own !== undefined)
-      entry.seen = { context: entry.seen.context, writes: own.superseded.slice(0, seenWritesMax) }
+      entry.seen = { context: entry.seen.context, writes: shortened(own.superseded) }
     this.#steps.storeAndShow(entry)
     this.#steps.forgetOldest()
   }

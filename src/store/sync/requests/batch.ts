@@ -286,11 +286,11 @@ export class Batches {
   }
 
   #writeOf(key: Uint8Array, planned: PlannedWrite): Write {
-    const { value, seen, expiresAtMs } = planned
+    const { value, seen, expiresAtMs, expiryIntent = 'kept' } = planned
     const isDelete = value === undefined
     // The last argument is `isUpdate`: a batch's writes count as plain puts and deletes.
     if (isDelete) return plannedAsWrite(key, planned, false)
-    const seenByPut = seenForPut(this.#dependencies.run, seen, expiresAtMs)
+    const seenByPut = seenForPut(this.#dependencies.run, seen, expiresAtMs, expiryIntent)
     return plannedAsWrite(key, { ...planned, seen: seenByPut }, false)
   }
 

@@ -15,6 +15,7 @@ import {
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
+import { originOf, withOrigins } from '../../../dynamo/core/versions/expiry-origins.ts'
 import type { Context } from '../../api/keys.ts'
 import type { GetResult, SiblingInfo } from '../../api/requests.ts'
 import type { Reading } from './reads.ts'
@@ -33,7 +34,8 @@ export function siblingInfos(
 ): readonly SiblingInfo[] {
   const siblings = maximalSiblings(record)
   return siblings.map(sibling => {
-    const info = siblingInfo(sibling, view, toText)
+    let info = siblingInfo(sibling, view, toText)
+    if (sibling.superseded.some(isBeginning)) info = { ...info, expiryOrigin: originOf(sibling) }
     const hasMissedMove = siblings.length > 1 && codecMoveMissedBy(sibling, siblings) !== undefined
     return hasMissedMove ? { ...info, hasMissedMove } : info
   })
@@ -107,10 +109,11 @@ export function withContext<Result>(
  */
 export function seenEarly(record: WholeRecord): Seen {
   const { context, writes } = seenOf(record)
-  return {
-    context,
-    writes: isDeleted(record) && writes.some(isBeginning) ? writes.filter(isBeginning) : writes
-  }
+  const isGone = isDeleted(record) && writes.some(isBeginning)
+  return withOrigins(
+    { context, writes: isGone ? writes.filter(isBeginning) : writes },
+    maximalSiblings(record)
+  )
 }
 
 /** What callers see of a key. */

@@ -42,6 +42,7 @@ import {
   deleteResult,
   rangeChange,
   readResult,
+  expiryIntentOf,
   seenForPut,
   seenRendered,
   writeResult
@@ -136,7 +137,8 @@ export class Requests {
       const seen = seenForPut(
         this.#run,
         openContext(this.#run.seal, key, context),
-        request.expiresAtMs
+        request.expiresAtMs ?? 0,
+        expiryIntentOf(request, 'none')
       )
       this.#run.calls.began()
       isAdmitted = true

@@ -33,6 +33,7 @@ import { getError, putError, putResult } from './results.ts'
 import { contents, getResult, withContext, type Shown } from './read-results.ts'
 import { smallTextOf, withLargeTexts } from './large-texts.ts'
 import { emptyContext, withDots } from '../../../dynamo/core/versions/causal-context.ts'
+import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>
 
@@ -51,9 +52,27 @@ export function seenRendered(writes: Seen['writes'] = []): Seen | undefined {
   return writes.length === 0 ? undefined : { context: withDots(emptyContext, dots), writes }
 }
 
-/** The `Seen` that a put sends: the caller's, with a creation marker if the value expires. */
-export function seenForPut(run: Sealer, seen: Seen, expiresAtMs = 0): Seen {
-  return seenByPut(seen, serversMs(run), expiresAtMs)
+/** The `Seen` that a put sends: the caller's, with the markers of its creation and its expiry. */
+export function seenForPut(
+  run: Sealer & Pick<Run, 'tickets'>,
+  seen: Seen,
+  expiresAtMs: number,
+  intent: ExpiryIntent
+): Seen {
+  const { tickets } = run
+  // A device that has started offline may have no ticket yet.
+  const isClient = tickets !== undefined && (tickets.info?.role ?? 'client') === 'client'
+  const writer = run.protocol.replicaId
+  return seenByPut(seen, { expiresAtMs, intent, isClient, writer, wallMs: serversMs(run) })
+}
+
+/** What a call's options say about the expiry, or `otherwise` if they say nothing. */
+export function expiryIntentOf(
+  { omitsExpiry, expiresAtMs }: CheckedRequestOptions,
+  otherwise: 'kept' | 'none'
+): ExpiryIntent {
+  if (omitsExpiry === true) return 'omitted'
+  return expiresAtMs === undefined ? otherwise : 'named'
 }
 
 /** The present wall time by the servers' clocks. */

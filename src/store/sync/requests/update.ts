@@ -31,11 +31,10 @@ import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { folded, retryIdOf, storedRequest } from '../../../dynamo/core/request-names.ts'
-import { indeterminateEditsMax, seenWritesMax } from '../../../dynamo/core/limits.ts'
+import { indeterminateEditsMax } from '../../../dynamo/core/limits.ts'
 import { withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
 import { compareDots } from '../../../dynamo/core/versions/dot.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
-import { beginningFirst } from '../../../dynamo/core/versions/put-beginning.ts'
 import {
   maximalSiblings,
   nothingSeen,
@@ -43,6 +42,8 @@ import {
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { rewriteMarkers, type YieldsTo } from '../../../dynamo/core/versions/rewrites.ts'
+import { shortened } from '../../../dynamo/core/versions/put-beginning.ts'
+import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 import type { PutResult, SiblingInfo } from '../../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
 import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
@@ -56,6 +57,7 @@ import { earlierUpdate } from './retries.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import {
   deleteResult,
+  expiryIntentOf,
   readResult,
   resultOf,
   seenForPut,
@@ -119,6 +121,8 @@ export interface PlannedWrite extends WritePlan {
   readonly isMergedByReaders?: boolean
   /** Only for a write that changes no value (`dynamo/core/versions/rewrites.ts`). */
   readonly yieldsTo?: YieldsTo | undefined
+  /** For a write of a batch, whose call has no expiry in its options. */
+  readonly expiryIntent?: ExpiryIntent | undefined
 }
 
 /**
@@ -272,7 +276,8 @@ export class Updates {
   ): ShownDraft {
     return this.#basis.draftShown(key, request, shown.base, isBehind, ({ record }) => {
       const requestId = this.#writes.nextRequest()
-      return plannedAsWrite(key, this.#asShown(shown, record, requestId), false)
+      const write = this.#asShown(shown, record, requestId)
+      return plannedAsWrite(key, { ...write, seen: this.#seenBy(write, request) }, false)
     })
   }
 
@@ -293,7 +298,15 @@ export class Updates {
       copy: local.status === 'ok' && !request.named.includes('r') ? siblings : undefined,
       isDraft: true
     })
-    return plannedAsWrite(key, write, request.requestId !== undefined)
+    const seen = this.#seenBy(write, request)
+    return plannedAsWrite(key, { ...write, seen }, request.requestId !== undefined)
+  }
+
+  /** The context that a write sends. */
+  #seenBy({ seen, value, expiresAtMs }: PlannedWrite, request: CheckedRequestOptions): Seen {
+    return value === undefined
+      ? seenForPut(this.#run, seen, 0, 'none')
+      : seenForPut(this.#run, seen, expiresAtMs, expiryIntentOf(request, 'kept'))
   }
 
   /**
@@ -354,6 +367,7 @@ export class Updates {
       ...firstRequest,
       requestId: undefined,
       expiresAtMs: undefined,
+      omitsExpiry: undefined,
       call: undefined
     }
     // If the lock was released, another write of this key may have merged the siblings meanwhile.
@@ -422,7 +436,7 @@ export class Updates {
     const { current, dot } = earlier
     // The coordinator may lack `current`, and then stores it as a new write. It must supersede only
     // what its original writer had seen, and not what this read has found beside it.
-    const seen = { ...nothingSeen, writes: current.superseded.slice(0, seenWritesMax) }
+    const seen = { ...nothingSeen, writes: shortened(current.superseded) }
     const retry = {
       ...request,
       requestId: retryIdOf(current.request),
@@ -535,7 +549,7 @@ export class Updates {
       // 0 means no expiry.
       expiresAtMs: value === undefined ? 0 : expiresAtMs
     }
-    const seen = seenForPut(this.#run, write.seen, options.expiresAtMs)
+    const seen = this.#seenBy(write, request)
     // `isEdit` says that the value was computed from a fresh read. Until such a write is
     // acknowledged, the next update of the key trusts the local view, and does not ask the owners
     // again. A hurried edit has not waited for its read, so it gives no reason for that trust.
@@ -602,7 +616,7 @@ export function withRewriteMarkers(
   if (yieldsTo === undefined || reading === undefined || requestId !== plan?.requestId) return write
   const markers = rewriteMarkers(reading.record, storedRequest(requestId, value), yieldsTo)
   const { context, writes } = withUndotted(seen, markers)
-  return { ...write, seen: { context, writes: beginningFirst(writes).slice(0, seenWritesMax) } }
+  return { ...write, seen: { context, writes: shortened(writes) } }
 }
 
 /** Adds to a write what the calling tab has shown, and has stored as a draft, before the write. */

@@ -53,3 +53,17 @@ test('an offline delete of an overdue edit counts, although another user has ren
   const { value } = await cluster.ask(ada, peer => cartsOf(peer).get('ours'))
   expect(value?.toSorted()).toEqual(['jam', 'milk'])
 })
+
+test.each([
+  ['has named none', undefined, undefined],
+  ['has named Infinity', Infinity, ['jam', 'milk', 'tea']]
+])('an edit that adds an expiry meets a concurrent one that %s', async (_what, expiresAt, left) => {
+  const { cluster, server, tab, carts, nowMs, cartAfter } = await scene()
+  tab.suspend('hangs')
+  await cluster.ask(server, peer => cartsOf(peer).update('ours', adding('jam'), { expiresAt }))
+  await cluster.run(500)
+  cluster.time.watch(carts.update('ours', adding('tea'), { expiresAt: nowMs + 10_000 }))
+  tab.resume()
+  expect(await cartAfter(9000)).toEqual(['jam', 'milk', 'tea'])
+  expect(await cartAfter(11_000)).toEqual(left)
+})

@@ -10,10 +10,10 @@ import {
   isDeleted,
   maximalSiblings,
   mergeRecords,
-  recordExpiryMs,
   type Sibling,
   type StoredRecord
 } from '../../../../src/dynamo/core/versions/record.ts'
+import { recordExpiryMs } from '../../../../src/dynamo/core/versions/record-expiry.ts'
 import { writeOf, compareRecords } from '../../../../src/dynamo/core/versions/order.ts'
 import { deltaOf, putSibling } from '../../../../src/dynamo/core/versions/puts.ts'
 import { recordHash } from '../../../../src/dynamo/core/versions/record-hash.ts'

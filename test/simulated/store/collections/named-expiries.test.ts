@@ -1,0 +1,221 @@
+/** An expiry that somebody has named stands beside the concurrent writes that have named none. */
+import { describe, expect, test } from 'vitest'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { json, record, text, type Peer } from '../../../../src/entry/public.ts'
+import { sample } from '../../../setup/sample.ts'
+import { worldOf, type Topology } from './move-histories.ts'
+
+type Expiry = { readonly expiresAt?: number | undefined }
+type Write = (peer: Peer, id: string, note: string, options: Expiry) => Promise<unknown>
+
+const records = (peer: Peer) => peer.collection('u', { of: record({ note: text() }) }).in('records')
+const values = (peer: Peer) =>
+  peer.collection('u', { codec: json<{ note: string }>(), merge: 'last-write-wins' }).in('values')
+const collections = { records, values }
+type Kind = keyof typeof collections
+
+const updates: Record<Kind, readonly Write[]> = {
+  records: [
+    (peer, id, note, options) => records(peer).update(id, () => ({ note }), options),
+    (peer, id, note, options) =>
+      peer.batch(batch => batch.update(records(peer), id, () => ({ note }), options))
+  ],
+  values: [(peer, id, note, options) => values(peer).update(id, () => ({ note }), options)]
+}
+const puts: Record<Kind, readonly Write[]> = {
+  records: [
+    (peer, id, note, options) => records(peer).put(id, { note }, options),
+    (peer, id, note, options) =>
+      peer.batch(batch => batch.put(records(peer), id, { note }, options))
+  ],
+  values: [
+    async (peer, id, note, options) =>
+      values(peer).put(id, (await values(peer).get(id)).context, { note }, options)
+  ]
+}
+
+async function scene(topology: Topology, seed = 1) {
+  const { cluster, devices } = await worldOf(topology, seed)
+  const nowMs = () => cluster.peer(devices[0]).clock.wallMs()
+  const startMs = Math.floor(nowMs())
+  for (const device of devices)
+    await cluster.ask(device, async peer => {
+      records(peer)
+        .live()
+        .subscribe(() => undefined)
+      values(peer)
+        .live()
+        .subscribe(() => undefined)
+    })
+  await cluster.run(3000)
+  const setOnline = async (isOnline: boolean, ...which: readonly PeerId[]): Promise<void> => {
+    for (const device of which) await cluster.ask(device, async peer => peer.cutNetwork(!isOnline))
+    await cluster.run(isOnline ? 20_000 : 10_000)
+  }
+  /** The entry as all devices show it. */
+  const shown = async (id: string, kind: Kind = 'records') => {
+    const reads: { note: string | undefined; expiresAt: number | undefined }[] = []
+    for (const device of devices) {
+      const { value, expiresAt } = await cluster.ask(device, async peer =>
+        collections[kind](peer).get(id)
+      )
+      reads.push({ note: value?.note, expiresAt })
+    }
+    expect(reads).toEqual(devices.map(() => reads[0]))
+    return reads[0]
+  }
+  const write = (device: PeerId, note: string, expiresAt?: number) =>
+    cluster.ask(device, peer => records(peer).update('door', () => ({ note }), { expiresAt }))
+  const second = (count: number): number => startMs + count * 1000
+  const runTo = (atMs: number) => cluster.run(atMs - nowMs())
+  return { cluster, devices, setOnline, shown, write, second, runTo }
+}
+
+const topologies = ['a group', 'a ring', 'clients'] as const
+const seeds = Array.from({ length: sample(12) }, (_, at) => at + 1)
+
+test.each(seeds)(
+  'the longest of the expiries that were named apart holds, or else the old one (seed %d)',
+  async seed => {
+    const random = prng(`expiries ${seed}`)
+    const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item
+    const { cluster, devices, setOnline, shown, second, runTo } = await scene(
+      topologies[seed % 3] as Topology,
+      seed
+    )
+    const times = [second(200), second(260), second(320), Infinity]
+    let notes = 0
+    /** Makes a write that is allowed while the entry has the expiry `before`. */
+    const write = (device: PeerId, id: string, kind: Kind, before: number, named?: number) => {
+      const mayPut = named !== undefined || before === Infinity
+      const call = pick(mayPut ? [...updates[kind], ...puts[kind]] : updates[kind])
+      return cluster.ask(device, peer => call(peer, id, `note ${notes++}`, { expiresAt: named }))
+    }
+    const entries = Array.from({ length: 24 }, (_, at) => ({
+      id: `${at}`,
+      kind: pick(['records', 'values'] as const),
+      old: Infinity,
+      named: [] as number[]
+    }))
+    for (const entry of entries)
+      for (let count = random.below(3); count >= 0; count--) {
+        const named = pick([undefined, undefined, undefined, ...times])
+        await write(devices[0], entry.id, entry.kind, entry.old, named)
+        entry.old = named ?? entry.old
+      }
+    await cluster.run(5000)
+    await setOnline(false, ...devices)
+    for (const entry of entries)
+      for (const device of devices) {
+        const named = random.below(3) === 0 ? pick(times) : undefined
+        if (random.below(2) === 0) await write(device, entry.id, entry.kind, entry.old)
+        if (named === undefined) continue
+        entry.named.push(named)
+        await write(device, entry.id, entry.kind, entry.old, named)
+        if (random.below(2) === 0) await write(device, entry.id, entry.kind, named)
+      }
+    for (const device of seed % 2 === 0 ? devices : devices.toReversed())
+      await setOnline(true, device)
+    const expiryOf = ({ old, named }: (typeof entries)[number]): number =>
+      named.length === 0 ? old : Math.max(...named)
+    // An edit of the merged entry must keep the outcome.
+    for (const entry of entries)
+      if (random.below(3) === 0) await write(pick(devices), entry.id, entry.kind, expiryOf(entry))
+    await cluster.run(5000)
+    for (const entry of entries) {
+      const { expiresAt = Infinity } = (await shown(entry.id, entry.kind)) ?? {}
+      expect({ ...entry, expiresAt }).toEqual({ ...entry, expiresAt: expiryOf(entry) })
+    }
+    await runTo(second(290))
+    for (const entry of entries) {
+      const isShown = (await shown(entry.id, entry.kind))?.note !== undefined
+      expect({ ...entry, isShown }).toEqual({ ...entry, isShown: expiryOf(entry) > second(290) })
+    }
+  }
+)
+
+describe('Ada adds an expiry to a door code, while Ben is offline', () => {
+  async function story() {
+    const played = await scene('clients')
+    const { cluster, devices, write, setOnline, second } = played
+    const [ada, ben] = devices
+    await write(ada, 'code')
+    await cluster.run(2000)
+    await setOnline(false, ben)
+    await write(ada, 'guest', second(60))
+    return { ...played, ada, ben }
+  }
+
+  test('his edit does not bring the code back if it arrives after that time', async () => {
+    const { ben, write, setOnline, shown, second, runTo } = await story()
+    await write(ben, 'edited')
+    await runTo(second(90))
+    await setOnline(true, ben)
+    expect(await shown('door')).toEqual({})
+  })
+
+  test('an edit that he makes after that time stays', async () => {
+    const { ben, write, setOnline, shown, second, runTo } = await story()
+    await runTo(second(90))
+    await write(ben, 'edited')
+    await setOnline(true, ben)
+    expect(await shown('door')).toEqual({ note: 'edited' })
+  })
+
+  test('his edit follows her renewals, however many', async () => {
+    const { ada, ben, write, setOnline, shown, second, runTo } = await story()
+    for (let more = 1; more <= 40; more++) await write(ada, `guest ${more}`, second(100 + more))
+    await runTo(second(70))
+    await write(ben, 'edited')
+    await setOnline(true, ben)
+    expect(await shown('door')).toEqual({ note: 'edited', expiresAt: second(140) })
+  })
+
+  test('his edit does not make the next code permanent', async () => {
+    const { ada, ben, write, setOnline, shown, second, runTo } = await story()
+    await write(ben, 'edited')
+    await runTo(second(70))
+    await write(ada, 'next guest', second(200))
+    await setOnline(true, ben)
+    expect(await shown('door')).toEqual({ note: 'next guest', expiresAt: second(200) })
+  })
+})
+
+describe('Ben puts a booking offline, without having read the code that Ada has put', () => {
+  async function story(topology: Topology, put: Write, options: Expiry = {}) {
+    const played = await scene(topology)
+    const { cluster, devices, write, setOnline, second } = played
+    const [ada, ben] = devices
+    const list = await cluster.ask(ben, async peer => peer.refused())
+    await cluster.ask(ben, async () => list.subscribe(() => undefined))
+    await setOnline(false, ben)
+    await cluster.ask(ben, peer => put(peer, 'door', 'booked', options))
+    await write(ben, 'booking')
+    await write(ada, 'code', second(60))
+    await setOnline(true, ben)
+    return { ...played, refused: await cluster.ask(ben, async () => list.snapshot()) }
+  }
+  const [put] = puts.records as [Write]
+
+  test.each(puts.records)('a server refuses it, and his device keeps it (%#)', async call => {
+    const { shown, second, refused } = await story('clients', call)
+    expect(await shown('door')).toEqual({ note: 'code', expiresAt: second(60) })
+    expect(refused).toMatchObject([{ error: { code: 'ERR_REJECTED' } }])
+  })
+
+  test.each(['a group', 'a ring'] as const)('in %s it stays, and her code ends', async topology => {
+    const { shown, second, runTo, refused } = await story(topology, put)
+    expect(await shown('door')).toEqual({ note: 'code' })
+    await runTo(second(70))
+    expect(await shown('door')).toEqual({ note: 'booking' })
+    expect(refused).toEqual([])
+  })
+
+  test('if he names Infinity, both stay', async () => {
+    const { shown, second, runTo, refused } = await story('clients', put, { expiresAt: Infinity })
+    await runTo(second(70))
+    expect(await shown('door')).toEqual({ note: 'code' })
+    expect(refused).toEqual([])
+  })
+})
