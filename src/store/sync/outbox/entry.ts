@@ -360,7 +360,7 @@ export class OutboxEntry implements Write {
     const markers = this.#expiryMarkers
     const space = seenWritesMax - markers.length
     const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
-    const named = unnamed.slice(0, Math.max(Math.floor(space / 2), space - writes.length))
+    const named = unnamed.slice(0, Math.max(Math.ceil(space / 2), space - writes.length))
     return {
       context,
       writes: [
