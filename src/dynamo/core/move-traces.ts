@@ -4,7 +4,7 @@
  * entry (`store/peer/collections/README.md`). Both last `moveFollowedMs`.
  *
  * - The tombstone is marked as that of a move. A tombstone has no payload, so the mark is an
- *   `expiresAtMs` of 1, 2 or 3, which no ordinary write can have. A peer of 0.10.0 takes it for the
+ *   `expiresAtMs` of 1 to 5, which no ordinary write can have. A peer of 0.10.0 takes it for the
  *   delete of an expired value.
  * - The *forwarding address* is a second key, whose value says where the entry went. That key has
  *   the entry's id, in a list that is named after the entry's list, so a grant for the entry covers
@@ -29,7 +29,26 @@ export const moveTombstone = {
    */
   closed: 2,
   /** The entry is the value of a codec, and edits follow it. */
-  ofCodec: 3
+  ofCodec: 3,
+  /**
+   * Like `followed` and `closed`, for a move that had missed another write. A server has refused its
+   * tombstone once, and the mover's device has since joined the copies, as far as it may.
+   */
+  resent: 4,
+  resentClosed: 5
+} as const
+
+export const isClosedMove = ({ expiresAtMs }: { readonly expiresAtMs?: number }): boolean =>
+  expiresAtMs === moveTombstone.closed || expiresAtMs === moveTombstone.resentClosed
+
+/**
+ * The reasons for which a server refuses a write that has missed a move. A device that gets
+ * `redirect` takes the write to the entry's new place by itself. It knows that reason by its text,
+ * which is stored with the refused write, so the text must not change.
+ */
+export const movedReasons = {
+  redirect: 'This entry has been moved.',
+  final: 'This entry has been moved, and your change cannot follow it.'
 } as const
 
 export function isMoveTombstone({
@@ -39,7 +58,7 @@ export function isMoveTombstone({
   readonly value: unknown
   readonly expiresAtMs?: number | undefined
 }): boolean {
-  const isMark = expiresAtMs >= moveTombstone.followed && expiresAtMs <= moveTombstone.ofCodec
+  const isMark = expiresAtMs >= moveTombstone.followed && expiresAtMs <= moveTombstone.resentClosed
   return isMark && value === undefined
 }
 
@@ -50,13 +69,15 @@ export function isMoveTombstone({
  */
 export function moveMissedBy(edit: Sibling, siblings: readonly Sibling[]): Sibling | undefined {
   if (edit.value === undefined) return undefined
+  return siblings.find(each => isMoveTombstone(each) && supersedeCommonWrite(each, edit))
+}
+
+export function supersedeCommonWrite(one: Sibling, other: Sibling): boolean {
   // `superseded` may also have markers (`isAboutExpiry`), which are no writes.
-  const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
-    superseded.some(
-      moved =>
-        !isAboutExpiry(moved) && edit.superseded.some(({ request }) => request === moved.request)
-    )
-  return siblings.find(each => isMoveTombstone(each) && hasTakenThisEntry(each))
+  return one.superseded.some(
+    write =>
+      !isAboutExpiry(write) && other.superseded.some(({ request }) => request === write.request)
+  )
 }
 
 /**

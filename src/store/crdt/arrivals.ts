@@ -1,12 +1,12 @@
 /**
  * Reads and writes what an entry of a data type remembers of its moves. That is a metadata node of
- * its CRDT state, the *store*. The node has up to three values, and a merge keeps the latest of each:
+ * its CRDT state, the *store*. The node has three kinds of values, and a merge keeps the latest of each name:
  *
  * - The *arrival* is the entry's last move. If the entry is in two places, it belongs in the one
  *   with the later arrival. A move is dated after the arrival that it has seen, so Ben's move comes
  *   after Ada's even if her clock was ahead.
- * - The *lineage* is written with the arrival. It names the entry's last moves, and the writes that
- *   they have taken along.
+ * - The *lineage* names the entry's last moves, and the writes that they have taken along. Each move
+ *   has a value of its own, so two copies that are merged keep the moves of both.
  * - The *missed move* is the time of a move that has left this copy behind. Ada moves an entry,
  *   while Ben edits it offline. The old key then has two siblings: his value, and her tombstone,
  *   which is marked as that of a move. That mark tells readers that his entry may belong elsewhere.
@@ -31,7 +31,7 @@ import {
 } from './dot-store.ts'
 import { hashOf } from './upgrades.ts'
 
-/** The values are told apart by these names, in the place of their actors. */
+/** The values have these names in the place of their actors. A move's id follows `lineageActor`. */
 const arrivalActor = '>'
 const lineageActor = '='
 const missedActor = '<'
@@ -41,7 +41,7 @@ const missedActor = '<'
  * moved entry, where the field would be lost.
  */
 const leftOutMax = 32
-/** The limit on each list of a `Lineage`. */
+/** The moves of its lineage that an entry keeps when it moves. */
 const lineageMax = 8
 
 export interface Arrival {
@@ -76,11 +76,18 @@ export interface Lineage {
    * forget old runs as they are edited, so the lineage keeps these.
    */
   readonly runs: readonly string[]
+  /**
+   * True if a move to another collection has changed a field. Ada may clear a note as she publishes
+   * an entry, so her device must not bring Ben's concurrent edit of that note along.
+   */
+  readonly mayHaveRedacted: boolean
 }
 
 interface Move {
   /** What this move adds to the lineage. */
-  readonly lineage: Lineage
+  readonly id: string
+  readonly runs?: readonly string[]
+  readonly mayHaveRedacted?: boolean
   /**
    * True to drop the earlier moves from the lineage, so that an edit which has missed one of them
    * is not forwarded to this move's destination.
@@ -119,14 +126,23 @@ export function arrivalOf(store: DotStore): Arrival | undefined {
 export const originOf = (store: DotStore, path: EntryPath): string =>
   arrivalOf(store)?.origin ?? shortHashOf(path)
 
+const isOfLineage = ([actor]: Dotted): boolean => actor.startsWith(lineageActor)
+
+/** The latest comes first. */
+const lineageValuesOf = ({ root }: DotStore): readonly Dotted[] =>
+  childOf(root, MOVES_NODE)
+    .values.filter(isOfLineage)
+    .toSorted((a, b) => byTime(b, a))
+
 export function lineageOf(store: DotStore): Lineage {
-  const value = valueOf(store, lineageActor)
-  const json = value && parsed(value[JSON_TEXT])
-  const listAt = (index: number): readonly string[] => {
-    const list: unknown = Array.isArray(json) && json[index]
-    return Array.isArray(list) ? list.map(String) : []
+  const values = lineageValuesOf(store)
+  // Each list is the move's `mayHaveRedacted`, followed by its runs.
+  const lists = values.map(value => [parsed(value[JSON_TEXT])].flat())
+  return {
+    moves: values.map(([actor]) => actor.slice(lineageActor.length)),
+    runs: lists.flatMap(list => list.slice(1).map(String)),
+    mayHaveRedacted: lists.some(([flag]) => flag === 1)
   }
-  return { moves: listAt(0), runs: listAt(1) }
 }
 
 /** The store after a move. */
@@ -143,14 +159,17 @@ export function withArrival(store: DotStore, move: Move): DotStore {
   const json = JSON.stringify([origin, shortHashOf(to), ...optional])
   const timeMs = timeAfter(valueOf(store, arrivalActor), Math.floor(wallMs))
   const earlier = lineageOf(store)
-  const lineage = [
-    [...move.lineage.moves, ...(move.isBarrier ? [] : earlier.moves)],
-    [...move.lineage.runs, ...earlier.runs]
-  ].map(list => [...new Set(list)].slice(0, lineageMax))
-  return withValues(store, [
-    [lineageActor, 0, timeMs, JSON.stringify(lineage)],
+  const kept = move.isBarrier ? [] : lineageValuesOf(store).slice(0, lineageMax - 1)
+  // The flag must outlast the move that has set it, and so must the runs of the moves behind a barrier.
+  const flag = move.mayHaveRedacted === true || earlier.mayHaveRedacted ? 1 : 0
+  const runs = new Set([...(move.runs ?? []), ...(move.isBarrier ? earlier.runs : [])])
+  const lineage = JSON.stringify([flag, ...[...runs].slice(0, lineageMax)])
+  const values: readonly Dotted[] = [
+    ...kept,
+    [lineageActor + move.id, 0, timeMs, lineage],
     [arrivalActor, 0, timeMs, json]
-  ])
+  ]
+  return withValues(store, values)
 }
 
 /** Orders by the last move. An entry that has never moved comes first. */

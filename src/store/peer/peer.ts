@@ -147,16 +147,17 @@ export class PublicPeer extends EventTarget implements Peer {
     const clearings = new Clearings(engineLink)
     const editor = new Editor(engineLink, edits, clearings)
     const shared = { engineLink, editor, clearings, notices: new Notices(engineLink) }
+    const strays = new Strays(engineLink, paths =>
+      loadReunion().then(
+        Reunion => new Reunion(this, this.#internals).run(paths),
+        // The script could not be loaded, so `strays` tries again later.
+        () => 'unknown'
+      )
+    )
     const collections = new Collections({
       ...shared,
       peer: this,
-      strays: new Strays(engineLink, paths =>
-        loadReunion().then(
-          Reunion => new Reunion(this, this.#internals).run(paths),
-          // The script could not be loaded, so `strays` tries again later.
-          () => 'unknown'
-        )
-      ),
+      strays,
       mirrors: this.#mirrors,
       mustRun: () => engineLink.mustRun()
     })
@@ -164,6 +165,12 @@ export class PublicPeer extends EventTarget implements Peer {
     // Not enumerable, so that a logged peer does not print it.
     Object.defineProperty(this, hooksKey, { value: engineLink.options.hooks, configurable: true })
     engineLink.attach(this)
+    // Under access rules, a server hands back a write that has missed a move, and a `Reunion`
+    // redirects it. The call ends only when the peer stops.
+    if (engineLink.options.authorities.length > 0)
+      engineLink
+        .call('redirects', { back: async ([path, id]) => strays.suspect([path], id) })
+        .catch(() => undefined)
   }
 
   /**

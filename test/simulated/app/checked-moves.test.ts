@@ -27,7 +27,7 @@ async function withJob(role: keyof typeof roles) {
   return { ...firm, ada, ben, visit: () => ben.edit(old => ({ visits: old.visits + 1 })) }
 }
 
-test.each(['technician', 'apprentice', 'contractor'] as const)(
+test.each(['technician', 'apprentice', 'contractor', 'helper'] as const)(
   'the edit of a(n) %s follows',
   async role => {
     const { cluster, office, ada, ben, visit } = await withJob(role)
@@ -35,8 +35,6 @@ test.each(['technician', 'apprentice', 'contractor'] as const)(
       await visit()
       await ada.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
     })
-    // An apprentice may not delete, so the source goes when somebody who may has read it.
-    await ada.read()
     await cluster.run(5000)
     expect(await office.read()).toBeUndefined()
     const { value } = await office.ask(jobs => jobs.in('done').get('1'))
@@ -45,12 +43,9 @@ test.each(['technician', 'apprentice', 'contractor'] as const)(
   }
 )
 
-// A helper's edit would add the job at its source, and he could not delete it there.
-test.each([
-  ['helper', 'Boiler', 'This entry has been moved, and you may not add it again.'],
-  ['contractor', 'Billed', 'The job has been billed.']
-] as const)('the edit of a %s is handed back', async (role, notes, reason) => {
-  const { office, ada, ben, visit } = await withJob(role)
+test('an edit that a rule forbids at the destination is handed back', async () => {
+  const [notes, reason] = ['Billed', 'The job has been billed.']
+  const { office, ada, ben, visit } = await withJob('contractor')
   const refused = await ben.ask(async (_, peer) => peer.refused())
   refused.subscribe(() => undefined)
   await ben.offline(async () => {

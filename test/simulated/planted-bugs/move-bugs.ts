@@ -32,16 +32,24 @@ export const moveBugs: readonly PlantedBug[] = [
     name: 'own-edit-carries-a-forbidden-one',
     breaks: "a writer forwards another user's late edit inside her own",
     file: 'store/peer/collections/repair-rights.ts',
-    find: 'if (earlier.has(write.request)) break',
-    replace: 'if (earlier.size > 0) break',
+    find: 'isProvisional(each.dot) || isEarlier(each)',
+    replace: 'isProvisional(each.dot) || isEarlier(each) || true',
     foundBy
   },
   {
     name: 'request-id-proves-its-writer',
     breaks: "a device forwards another user's edit whose request id begins like its own",
     file: 'store/peer/collections/repair-rights.ts',
-    find: 'ownDots.includes(formatDot(dot))',
-    replace: 'ownDots.includes(formatDot(dot)) || this.#namesThisDevice(request)',
+    find: 'ownDots.includes(dot) ||',
+    replace: 'ownDots.includes(dot) || true ||',
+    foundBy
+  },
+  {
+    name: 'redirect-is-not-unsent',
+    breaks: 'sent() resolves while an edit of a moved entry is on its device alone',
+    file: 'store/sync/outbox/unsent-entries.ts',
+    find: "stage === 'held' || isRedirected",
+    replace: "stage === 'held' || (isRedirected && false)",
     foundBy
   },
   {

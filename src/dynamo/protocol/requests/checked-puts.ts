@@ -14,9 +14,8 @@
  * The change event of Ben's write must not attribute Ada's edit to him either, so that read is also
  * made for a change event. If the read fails, the write goes on without it.
  *
- * With or without a validator, a client's edit is refused if its entry has moved to where the edit
- * cannot follow (`late-edits.ts`). So is its put over an expiring value that it had not read
- * (`unread-expiry.ts`).
+ * With or without a validator, a client's write is refused if it has missed a move of its entry
+ * (`late-edits.ts`). So is its put over an expiring value that it had not read (`unread-expiry.ts`).
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -38,12 +37,7 @@ import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
-import {
-  lateEditVerdict,
-  kindOfMissedMove,
-  verdictAtDestination,
-  type LateEdit
-} from './late-edits.ts'
+import { lateWriteVerdict } from './late-edits.ts'
 import type { OpenReads } from './open-reads.ts'
 import type { OpenPutsDependencies } from './open-puts.ts'
 import type { PutAnswer } from './put-coordinator.ts'
@@ -63,8 +57,6 @@ interface ClientPut {
   /** Records the write for a history or a hook, if its key has one. */
   readonly capture: WriteCapture | undefined
   readonly hasReadForCapture?: true
-  /** True once it is known that the write may follow its moved entry. */
-  readonly followsMove?: true
   readonly deadlineMs: number
   readonly reply: (answer: PutAnswer) => void
 }
@@ -82,8 +74,6 @@ interface Attempt {
   ownersToRead: number
   /** True if the write was stopped because its change event needs a read first. */
   needsReadForCapture: boolean
-  /** Set if the write was stopped because it has missed a move, whose destination must be read. */
-  lateEdit?: LateEdit
   /** The write as the capture sees it. */
   accepted?: AcceptedWrite
 }
@@ -196,15 +186,11 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // Next, a client's write is checked for a missed move, and then by the validator. A member has
     // no `grants`, and its writes skip both checks.
     if (grants === undefined) return true
-    const move = kindOfMissedMove(before, delta)
-    if (move === 'open' && call.followsMove !== true) {
-      attempt.lateEdit = { key, client, grants, written, validator }
-      return false
-    }
+    const late = lateWriteVerdict(before, delta)
     // `mayLag` is true if only the local copy was seen, and other owners may have more. The lines
     // after the validator's call decide how wide a read must be before a refusal counts.
     const mayLag = read === noRead && !isAlone
-    if (move === 'closed') attempt.verdict = lateEditVerdict
+    if (late !== undefined) attempt.verdict = late
     else if (meetsUnreadExpiry(before, delta, seen, wallMs)) attempt.verdict = unreadExpiryVerdict
     else if (validator === undefined) return true
     // A record is not whole if it lacks large values, which have rows of their own. The validator
@@ -229,7 +215,6 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // The status `rejected` means that `#admits` has returned false.
     if (answer.status !== 'rejected') return reply(answer)
     if (attempt.needsReadForCapture) return this.#readForCapture(call, this.#quorumOf(owners))
-    if (attempt.lateEdit !== undefined) return this.#askDestination(call, read, attempt.lateEdit)
     // A retry of a put may be rejected although the write is fine. The answer `overloaded` then
     // tells its client to try again later. There are two such cases:
     // - There is no verdict. This put was joined to an earlier attempt that was still under way
@@ -260,25 +245,6 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
           return call.reply({ ...nothingWritten, status: 'not-owner' })
         const read = outcome.status === 'ok' ? { record: outcome.record, owners } : noRead
         this.#coordinate({ ...call, hasReadForCapture: true }, read)
-      }
-    )
-  }
-
-  #askDestination(call: ClientPut, read: Read, lateEdit: LateEdit): void {
-    const { reads, routing } = this.dependencies
-    verdictAtDestination(
-      lateEdit,
-      (key, done) => {
-        const r = this.#quorumOf(ownersOf(routing, key))
-        const timeoutMs = Math.ceil(this.#leftMs(call) / 4)
-        reads.get({ key, r, sloppy: false, timeoutMs }, ({ status, record }) =>
-          done(status === 'ok' && !routing.isClosed() ? record : undefined)
-        )
-      },
-      verdict => {
-        if (routing.isClosed()) call.reply({ ...nothingWritten, status: 'not-owner' })
-        else if (verdict === undefined) this.#coordinate({ ...call, followsMove: true }, read)
-        else call.reply(this.#answerOf(verdict))
       }
     )
   }

@@ -15,7 +15,7 @@ import type { BatchDependencies } from './batch.ts'
 import { CodecEntries, type CodecSite, type Copy } from './codec-entries.ts'
 import { entryKey } from './collection-reads.ts'
 import { codecFormat, plain } from './formats.ts'
-import { codecMovesFrom, RepairRights } from './repair-rights.ts'
+import { RepairRights } from './repair-rights.ts'
 import { unlessRefused, type Repair, type RepairWrite } from './repair.ts'
 
 export type { CodecSite }
@@ -111,12 +111,7 @@ function forwarded(
     if (!rights.areUnlimited || timeOf(substitute) > timeOf(sibling)) return [removal]
     return [removal, writeAt(dependencies, home.site, valuesOf(substitute)[0], [substitute])]
   }
-  // Under access rules, a device may forward another writer's edit only if that edit was stored
-  // before the move (`repair-rights.ts`). With a codec this cannot be shown, because the tombstone
-  // of a later repair looks like that of the move. So only the device that made the edit forwards
-  // it.
-  const moves = codecMovesFrom(site, home.site)
-  if (!home.site.mayWrite || !rights.isOwnEdit(site, sibling, moves)) return undefined
+  if (!home.site.mayWrite || !rights.mayForwardValue(site, sibling, home.site)) return undefined
   // Both writes go into one batch, which sends its delete after its put. As two separate calls,
   // they would leave a gap in which Ada could resolve the conflict at the home. The edit would then
   // still be at its old key, and would be forwarded again.

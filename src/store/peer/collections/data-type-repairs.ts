@@ -5,14 +5,12 @@
  *
  * `reunion.ts` reads the *sites*, the keys at which the entry may be, and writes what this file
  * plans. Here, a *replica* is the entry's state at one site, and not a peer's copy. The entry's
- * *home* is its replica with the latest move, and any other is a *stray*. There are five repairs:
+ * *home* is its replica with the latest move, and any other is a *stray*. There are four repairs:
  *
  * - A stray is merged into its home.
  * - A stray that its home contains is deleted.
  * - If a stray has an edit of a field that the home's type lacks, the entry moves back to that
  *   stray.
- * - Under access rules, if two moves have taken the entry to different keys, and only the stray has
- *   been edited since, the stray becomes the home.
  * - An entry that has moved onto another entry's id moves back to its source.
  *
  * A repair supersedes only the siblings that it has read. It deletes a stray only once the owners
@@ -41,7 +39,7 @@ import { mergeWithOriginals } from '../../crdt/originals.ts'
 import type { BatchDependencies } from './batch.ts'
 import { entryKey } from './collection-reads.ts'
 import { dataTypeFormat, plain } from './formats.ts'
-import { storeFor, unfollowedMoveId } from './moved-value.ts'
+import { storeFor } from './moved-value.ts'
 import { hasMissed, movesFrom, RepairRights, type KnownMove } from './repair-rights.ts'
 import { unlessRefused, type Repair, type RepairWrite, type Site } from './repair.ts'
 
@@ -49,7 +47,7 @@ type Siblings = readonly SiblingInfo[]
 export type TypedSite = Site<DataTypeCollectionOptions<unknown>>
 
 /** Those siblings of a key that are one entry, and their merged CRDT state. */
-interface Replica {
+export interface Replica {
   readonly site: TypedSite
   readonly siblings: Siblings
   readonly store: DotStore
@@ -67,13 +65,13 @@ export class DataTypeRepairs {
   readonly #dependencies: BatchDependencies
   readonly #rights: RepairRights
   readonly #sites: readonly TypedSite[]
-  readonly #replicas: readonly Replica[]
+  readonly replicas: readonly Replica[]
 
   constructor(dependencies: BatchDependencies, sites: readonly TypedSite[]) {
     this.#dependencies = dependencies
     this.#rights = new RepairRights(dependencies.engineLink)
     this.#sites = sites
-    this.#replicas = sites.flatMap(replicasAt)
+    this.replicas = sites.flatMap(replicasAt)
   }
 
   /** The next repair that these keys need, if any. */
@@ -83,7 +81,7 @@ export class DataTypeRepairs {
       (replica: Replica) => this.#leaveTakenId(replica)
     ]
     for (const plan of planners)
-      for (const replica of this.#replicas) {
+      for (const replica of this.replicas) {
         const repair = unlessRefused(() => plan(replica))
         if (repair !== undefined) return repair
       }
@@ -92,11 +90,10 @@ export class DataTypeRepairs {
 
   #joinHome(stray: Replica): Repair | undefined {
     const { site, siblings } = stray
-    const home = this.#replicas
+    const home = this.replicas
       .filter(each => isCopyOf(each, stray))
       .reduce((best, each) => (byArrival(each.store, best.store) > 0 ? each : best), stray)
     if (home.site === site || !mayHaveMissedMove(stray)) return undefined
-    if (this.#mayPrevail(stray, home)) return [this.#renewArrival(stray, home)]
     if (!hasRoomFor(home, stray)) return this.#moveBack(home, stray)
     const mergedWith = (part: Siblings): DotStore => mergedInto(home, site, part)
     // A sibling of the stray is `contained` if merging it would not change the home. The other
@@ -109,7 +106,7 @@ export class DataTypeRepairs {
     if (edits.length > 0 && home.site.mayWrite) {
       // The home may itself have missed a further move. Readers notice that by the move's tombstone
       // at the home's key, so this write leaves that tombstone in place.
-      const write = this.#put(home.site, home.siblings, mergedWith(edits), edits)
+      const write = this.put(home.site, home.siblings, mergedWith(edits), edits)
       return [{ ...write, keepsMoveTombstone: true }]
     }
     if (contained.length === 0 || !this.#mayDelete(stray, home)) return undefined
@@ -120,62 +117,27 @@ export class DataTypeRepairs {
   /**
    * True if this device may merge the stray's `edit` into the home. Under access rules
    * (`repair-rights.ts`), it may forward its own edits. It may forward another writer's edit only
-   * if that was stored before the move, and only within one collection, because another collection
-   * may have other readers.
+   * if that was stored before the move, and only if it cannot undo a redaction.
    */
   #mayForward(edit: SiblingInfo, site: TypedSite, home: Replica): boolean {
     const rights = this.#rights
     if (rights.areUnlimited) return true
     const moves = movesTo(home, site)
     if (moves.length === 0) return false
-    const isSameCollection = collectionOf(site) === collectionOf(home.site)
     return (
       rights.isOwnEdit(site, edit, moves) ||
-      (isSameCollection && rights.precedes(site, edit, moves))
+      (!mayUndoRedaction(site, home) && rights.precedes(site, edit, moves))
     )
   }
 
   /**
    * Anybody may finish a move that has deleted the entry at the stray's key. But say that Ada has
    * moved a bill to "approved", and Ben has moved it elsewhere later. His move counts only if he may
-   * delete there, so his own device must do that.
+   * delete there, so his own device must do that (`redirects.ts`).
    */
   #mayDelete(stray: Replica, home: Replica): boolean {
     const isLeftover = !isRivalOf(stray, home) && movesTo(home, stray.site).length > 0
-    return stray.site.mayWrite && (isLeftover || this.#isOwnMove(home))
-  }
-
-  #isOwnMove({ site, siblings, store }: Replica): boolean {
-    return this.#rights.isOwnMove(site, siblings, lineageOf(store).moves[0])
-  }
-
-  /**
-   * Ada and Ben have moved one entry to different lists, and only Ada's copy has been edited. Under
-   * access rules those edits cannot follow Ben's later move, since he may not be meant to read them.
-   * So her move counts instead, if she may delete his copy. Throws if a check forbids that.
-   */
-  #mayPrevail(stray: Replica, home: Replica): boolean {
-    const { site, siblings, store } = stray
-    if (this.#rights.areUnlimited || !this.#isOwnMove(stray) || !isRivalOf(stray, home))
-      return false
-    const hasMovedOn = missedMoveMsOf(store) !== undefined || site.siblings.length > siblings.length
-    if (hasMovedOn || !site.mayWrite || !home.site.mayWrite) return false
-    if (!contains(stray, home) || contains(home, stray)) return false
-    home.site.format.check?.(home.siblings)
-    return true
-  }
-
-  /** Dates the replica's move anew, after that of `rival`, which makes it the home. */
-  #renewArrival({ site, siblings, store }: Replica, rival: Replica): RepairWrite {
-    const from = arrivalOf(store)?.from
-    const renewed = withArrival(store, {
-      from: from ?? site.path,
-      to: site.path,
-      namesSource: from !== undefined,
-      wallMs: (arrivalOf(rival.store)?.timeMs ?? 0) + 1,
-      lineage: { moves: [], runs: [] }
-    })
-    return this.#put(site, siblings, renewed, [])
+    return stray.site.mayWrite && (isLeftover || this.#rights.areUnlimited)
   }
 
   /**
@@ -189,7 +151,9 @@ export class DataTypeRepairs {
     if (!hasRoomFor(stray, home) || !stray.siblings.every(mayUndoMove)) return undefined
     if (!this.#mayMove(home, stray.site)) return undefined
     const merged = withMissedMove(mergedInto(stray, home.site, home.siblings), undefined)
-    return this.#arrive(home, stray.site, stray.siblings, merged)
+    // A server refuses a write that supersedes a late edit. So the stray stays as a sibling, which
+    // the new value contains.
+    return this.arrive(home, stray.site, this.#rights.areUnlimited ? stray.siblings : [], merged)
   }
 
   /**
@@ -198,7 +162,7 @@ export class DataTypeRepairs {
    */
   #leaveTakenId(moved: Replica): Repair | undefined {
     const { site, siblings, store } = moved
-    const isTaken = this.#replicas.some(
+    const isTaken = this.replicas.some(
       each => each.site === site && byArrival(each.store, store) < 0
     )
     const from = JSON.stringify(arrivalOf(store)?.from)
@@ -208,7 +172,7 @@ export class DataTypeRepairs {
     const returned = carried(site, siblings, source)
     if (!isSourceFree || !haveSameContent(returned, store) || !this.#mayMove(moved, source))
       return undefined
-    return this.#arrive(moved, source, [], returned)
+    return this.arrive(moved, source, [], returned)
   }
 
   /**
@@ -217,28 +181,31 @@ export class DataTypeRepairs {
    */
   #mayMove({ site, siblings }: Replica, to: TypedSite): boolean {
     site.format.check?.(siblings)
-    const mayForwardAll = siblings.every(each => this.#rights.isOwnEdit(site, each, []))
+    const mayForwardAll = siblings.every(each => this.#rights.isOnlyWriter(site, each))
     return site.mayWrite && to.mayWrite && mayForwardAll
   }
 
   /**
    * Writes `store` as a new move, and deletes `moved`, in one batch whose delete waits for its put.
-   * The delete is not left to a later repair. Under access rules, a device takes a move for its own
-   * only if nobody else has written the destination, and others have written `to`.
+   * The lineage names that delete, so that late edits follow.
    */
-  #arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): Repair {
-    const { editor, engineLink } = this.#dependencies
-    const wallMs = editor.nowMs
-    const lineage = { moves: [unfollowedMoveId(engineLink.replicaId, wallMs)], runs: [] }
-    const move = { from: moved.site.path, to: to.path, namesSource: true, wallMs, lineage }
+  arrive(moved: Replica, to: TypedSite, replaces: Siblings, store: DotStore): Repair {
+    const [from, wallMs] = [moved.site.path, this.#dependencies.editor.nowMs]
+    // In another collection, an entry names its source only if it has kept its id (`moved-value.ts`).
+    const namesSource = collectionOf(moved.site) === collectionOf(to) || from[1] === to.path[1]
+    const putAfter = (id: string): RepairWrite => {
+      const arrived = withArrival(store, { from, to: to.path, namesSource, wallMs, id })
+      return this.put(to, replaces, arrived, moved.siblings)
+    }
     return [
-      this.#put(to, replaces, withArrival(store, move), moved.siblings),
-      { site: moved.site, replaces: moved.siblings, movesTo: to.path }
+      { site: moved.site, replaces: moved.siblings, movesTo: to.path },
+      // The first call only lets the collection's check refuse the repair while it is planned.
+      { ...putAfter(''), valueAfterMove: moveId => putAfter(moveId).value }
     ]
   }
 
   /** Encrypts and checks `store`, which has the values of `replaces` and of `brought`. */
-  #put(site: TypedSite, replaces: Siblings, store: DotStore, brought: Siblings): RepairWrite {
+  put(site: TypedSite, replaces: Siblings, store: DotStore, brought: Siblings): RepairWrite {
     const { collections, editor } = this.#dependencies
     const { list, options, path } = site
     const expiresAtMs = keptExpiryMs([...replaces, ...brought])
@@ -266,20 +233,25 @@ function replicasAt(site: TypedSite): readonly Replica[] {
   return unlessRefused(grouped) ?? []
 }
 
+/** True if an edit from `site` might bring back what a move to `home`'s collection has removed. */
+export function mayUndoRedaction(site: TypedSite, home: Replica): boolean {
+  return collectionOf(site) !== collectionOf(home.site) && lineageOf(home.store).mayHaveRedacted
+}
+
 /** True if `stray` was put at its key by a move that is not on the way to `home`. */
-function isRivalOf(stray: Replica, home: Replica): boolean {
+export function isRivalOf(stray: Replica, home: Replica): boolean {
   const [lastMove] = lineageOf(stray.store).moves
   return lastMove !== undefined && !lineageOf(home.store).moves.includes(lastMove)
 }
 
 /** True if `whole` has each edit of `part`. */
-function contains(whole: Replica, part: Replica): boolean {
+export function contains(whole: Replica, part: Replica): boolean {
   const merged = mergedInto(whole, part.site, part.siblings)
   return hasRoomFor(whole, part) && haveSameContent(merged, whole.store)
 }
 
 /** The moves by which the entry has left `site`, on its way to `home`. */
-function movesTo(home: Replica, site: TypedSite): readonly KnownMove[] {
+export function movesTo(home: Replica, site: TypedSite): readonly KnownMove[] {
   return movesFrom(site, lineageOf(home.store).moves)
 }
 
@@ -291,7 +263,7 @@ function movesTo(home: Replica, site: TypedSite): readonly KnownMove[] {
  * records, still names a run that his copy has. If she did it before her move, the move's tombstone
  * names a write that he had read.
  */
-function isCopyOf(moved: Replica, copy: Replica): boolean {
+export function isCopyOf(moved: Replica, copy: Replica): boolean {
   if (areOneEntry([copy.store, moved.store])) return true
   const { runs } = lineageOf(moved.store)
   if (ancestorsOf(copy.store).some(run => runs.includes(run))) return true
@@ -318,12 +290,12 @@ function mayHaveMissedMove({ site, siblings, store }: Replica): boolean {
 }
 
 /** These siblings as an entry of the list `to`. */
-function carried(from: TypedSite, siblings: Siblings, to: TypedSite): DotStore {
+export function carried(from: TypedSite, siblings: Siblings, to: TypedSite): DotStore {
   return storeFor(withMissedMove(from.format.store?.(siblings) as DotStore, undefined), from, to)
 }
 
 /** The state of `target` with these siblings of the key `from` merged into it. */
-function mergedInto(target: Replica, from: TypedSite, siblings: Siblings): DotStore {
+export function mergedInto(target: Replica, from: TypedSite, siblings: Siblings): DotStore {
   const brought = carried(from, siblings, target.site)
   const isSameType = collectionOf(from) === collectionOf(target.site)
   const whole = isSameType ? brought : withFieldsOf(brought, plain(from.options.of), target.store)
@@ -334,7 +306,7 @@ function mergedInto(target: Replica, from: TypedSite, siblings: Siblings): DotSt
  * True if merging `other` into `target` loses no edit. The type of `target` may lack fields, if they
  * are still as they were when a move left them out.
  */
-function hasRoomFor(target: Replica, other: Replica): boolean {
+export function hasRoomFor(target: Replica, other: Replica): boolean {
   const leftOut = leftOutVersions(other.store, carried(other.site, other.siblings, target.site))
   return leftOut.every(version => arrivalOf(target.store)?.leftOut.includes(version))
 }

@@ -16,7 +16,7 @@ import { originOf, withArrival } from '../../crdt/arrivals.ts'
 import { areOneEntry, presentRunsOf } from '../../crdt/common-history.ts'
 import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
 import { hasAllFields, leftOutVersions } from '../../crdt/left-out-fields.ts'
-import { areReplicas, converted, movedStore } from '../../crdt/moved-store.ts'
+import { areReplicas, converted, haveSameContent, movedStore } from '../../crdt/moved-store.ts'
 import { collectionOf } from '../../crdt/moves.ts'
 import { mergeWithOriginals } from '../../crdt/originals.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
@@ -149,13 +149,14 @@ function ofDataType(
     const leftOut = leftOutVersions(source, base)
     const { wallMs } = writer
     const id = isBarrier ? unfollowedMoveId(writerOf(requestId), wallMs) : requestId
-    const lineage = { moves: [id], runs: presentRunsOf(source) }
     const store = withArrival(joined, {
       ...paths,
       namesSource,
       wallMs,
       leftOut,
-      lineage,
+      id,
+      runs: presentRunsOf(source),
+      mayHaveRedacted: collectionOf(from) !== collectionOf(to) && !haveSameContent(moved, base),
       isBarrier
     })
     if (occupant !== undefined) return encodeStore(store)
@@ -191,9 +192,9 @@ export function storeFor(store: DotStore, from: TypedList, to: TypedList): DotSt
 
 /**
  * The id of a move that no edit is to follow. A move's id is normally the request id of its
- * tombstone. This one matches no tombstone, but still says which device has made the move.
+ * tombstone. This one matches no tombstone.
  */
-export const unfollowedMoveId = (replicaId: string, wallMs: number): string =>
+const unfollowedMoveId = (replicaId: string, wallMs: number): string =>
   `${replicaId}@${Math.floor(wallMs)}`
 
 function occupied(): StoreError {

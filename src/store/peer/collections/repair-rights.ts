@@ -11,17 +11,17 @@
  *
  * So a device forwards only its own writes, and what was stored *before the move*. The rules
  * accepted that while the entry was still at its source, just like an edit that the mover had seen.
- * Ben can choose a request id that looks like one of Cem's, so Cem's device asks its outbox which
- * writes are its own (`../../sync/outbox/authorship.ts`).
+ * A server that has the move stores no further edit of the entry (`redirects.ts`).
  *
  * Ben may write the source, so he can leave a move's tombstone there too. He cannot write the home,
  * though. A tombstone therefore counts only if the home vouches for it: a data type's value there
  * names the tombstone's request id, and with a codec, the tombstone's writer has written the home
  * too.
  */
-import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
-import { isMoveTombstone, moveMissedBy, moveTombstone } from '../../../dynamo/core/move-traces.ts'
-import { compareDots, formatDot, unknownDot } from '../../../dynamo/core/versions/dot.ts'
+import { writerOf } from '../../../dynamo/core/identifiers.ts'
+import { isMoveTombstone, moveMissedBy } from '../../../dynamo/core/move-traces.ts'
+import { covers } from '../../../dynamo/core/versions/causal-context.ts'
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { isRewriteMarker } from '../../../dynamo/core/versions/rewrites.ts'
@@ -54,13 +54,28 @@ export function movesFrom({ stored }: Site<object>, ids: readonly string[]): rea
  * these are the moves of the devices that have written the home. Only request ids say so, and a
  * writer of the source can forge them (`docs/design/threat-model.md`).
  */
-export function codecMovesFrom(site: Site<object>, home: Site<object>): readonly KnownMove[] {
+function codecMovesFrom(site: Site<object>, home: Site<object>): readonly KnownMove[] {
   const writers = new Set(home.stored.flatMap(writesOf).map(({ request }) => writerOf(request)))
   const ids = site.stored.filter(isMoveTombstone).map(({ request }) => request)
   return movesFrom(
     site,
     ids.filter(id => writers.has(writerOf(id)))
   )
+}
+
+/**
+ * The siblings of `home`, and of the keys from which a codec's value has moved there. If Cem has moved
+ * Ada's note on, the key in between vouches for her move.
+ */
+export function storedOnTheWayTo(
+  home: Site<object>,
+  sites: readonly Site<object>[]
+): readonly Sibling[] {
+  // The loop also visits the sites that it adds.
+  const way = new Set([home])
+  for (const later of way)
+    for (const site of sites) if (codecMovesFrom(site, later).length > 0) way.add(site)
+  return [...way].flatMap(({ stored }) => stored)
 }
 
 /** True if `edit` and the tombstone of one of these moves have superseded a common write. */
@@ -85,68 +100,89 @@ export class RepairRights {
   }
 
   /**
-   * True if this device has made the write, under the rights by which its repair is judged. That
-   * holds only for a client, because a server also writes for its users.
+   * True if this device has made `edit`, under the rights by which its repair is judged. That holds
+   * only for a client, because a server also writes for its users.
    */
-  #isOwn({ ownDots }: Site<object>, { request, dot }: SupersededWrite): boolean {
-    if (this.#engineLink.status().ticket?.role !== 'client') return false
-    // A write with the placeholder `unknownDot` is known only by its request id. It stands for an
-    // earlier edit in the same outbox, usually an unsent one. The write that lists it as superseded
-    // contains that edit.
-    const isUnsent = compareDots(dot, unknownDot) === 0
-    return isUnsent ? this.#namesThisDevice(request) : ownDots.includes(formatDot(dot))
-  }
-
-  /** Only a claim, since any writer can choose such an id. */
-  #namesThisDevice(id: string): boolean {
-    return writerOf(id as RequestId) === this.#engineLink.replicaId
-  }
-
-  /**
-   * True if this device has brought `siblings` to their key, by the move `id`. That id is a part of
-   * their value, so it counts only if nobody else has written the key.
-   */
-  isOwnMove(site: Site<object>, siblings: readonly SiblingInfo[], id = ''): boolean {
+  isOwn({ ownDots, moved }: Site<object>, { dot }: SiblingInfo): boolean {
     if (this.areUnlimited) return true
-    return this.#namesThisDevice(id) && siblings.every(each => this.isOwnEdit(site, each, []))
+    if (this.#engineLink.status().ticket?.role !== 'client') return false
+    return ownDots.includes(dot) || moved.some(({ sibling }) => sibling.dot === dot)
+  }
+
+  /** True if this device has made `edit`, and the key names no other writer before it. */
+  isOnlyWriter(site: Site<object>, edit: SiblingInfo): boolean {
+    if (this.areUnlimited) return true
+    const stored = storedAs(site, edit)
+    const isOfThisDevice = ({ request }: SupersededWrite): boolean =>
+      writerOf(request) === this.#engineLink.replicaId
+    return stored !== undefined && this.isOwn(site, edit) && writesOf(stored).every(isOfThisDevice)
   }
 
   /**
-   * True if `edit` has nothing but this device's own writes, on top of what was there before one of
-   * these moves. A value contains all that its writer has seen. So if Cem has edited on top of a
-   * late edit of Ben's, his device must not forward the result.
+   * True if this device has made `edit`, on top of what was stored before one of these moves. A value
+   * contains all that its writer has seen. So if Ben has put a copy back at the source after the
+   * move, and Cem has edited that, Cem's device must not forward the result.
    */
   isOwnEdit(site: Site<object>, edit: SiblingInfo, moves: readonly KnownMove[]): boolean {
     if (this.areUnlimited) return true
     const stored = storedAs(site, edit)
-    if (stored === undefined || !this.#isOwn(site, stored)) return false
-    const earlier = new Set(moves.flatMap(({ writes }) => writes.map(({ request }) => request)))
-    // The latest writes come first, so the walk ends where the edit's past meets that of a move.
-    for (const write of writesOf(stored)) {
-      if (earlier.has(write.request)) break
-      if (!this.#isOwn(site, write) && !wasStoredFirst(write, moves)) return false
-    }
-    return true
+    if (stored === undefined || !this.isOwn(site, edit)) return false
+    const context = site.moved.find(each => each.stored === stored)?.context
+    return moves.some(move => {
+      const [{ dot: moveDot }] = move.writes as readonly [SupersededWrite]
+      // Whoever has not seen the move has read only from servers that did not have it yet.
+      const isUnaware = context !== undefined && !covers(context, moveDot)
+      const isEarlier = ({ request, dot }: SupersededWrite): boolean =>
+        dot.actor === moveDot.actor
+          ? dot.counter <= moveDot.counter
+          : isUnaware ||
+            move.writes.some(each => each.request === request) ||
+            site.stored.some(each => each.request === request && wasStoredBefore(each, move))
+      // A placeholder dot stands for an unsent edit of this device, or for a marker.
+      return stored.superseded.every(each => isProvisional(each.dot) || isEarlier(each))
+    })
+  }
+
+  /**
+   * True if this device may take a codec's `edit` to `home`. Such a home cannot vouch for its move,
+   * and Ben can forge an address. So another writer's edit follows only a move of this device, along
+   * the addresses that it has written itself.
+   */
+  mayForwardValue(site: Site<object>, edit: SiblingInfo, home: Site<object>): boolean {
+    if (this.isOwnEdit(site, edit, codecMovesFrom(site, home))) return true
+    const own = site.siblings.filter(each => each.isMove && this.isOwn(site, each))
+    const moves = movesFrom(
+      site,
+      own.map(({ requestId }) => requestId)
+    )
+    return (
+      site.ownRoute?.includes(JSON.stringify(home.path)) === true &&
+      this.precedes(site, edit, moves)
+    )
   }
 
   /** True if the server that took `edit` did not know of one of these moves yet. */
   precedes(site: Site<object>, edit: SiblingInfo, moves: readonly KnownMove[]): boolean {
     if (this.areUnlimited) return true
     const stored = storedAs(site, edit)
-    if (stored === undefined) return false
-    // A move is *closed* if its tombstone tells servers to refuse a client's edit that has missed
-    // the move. So if such an edit is stored, the server that took it did not have the tombstone
-    // yet. A server's own write, whose `writer` is known, is not checked, and proves nothing.
-    const closed = moves.filter(({ tombstone }) => tombstone?.expiresAtMs === moveTombstone.closed)
-    return wasStoredFirst(stored, moves) || (!edit.writer && hasMissed(site, edit, closed))
+    // A server refuses no write of another server, whose `writer` is known. So only a dot counts.
+    const mayTell = ({ tombstone }: KnownMove): boolean =>
+      !edit.writer || tombstone?.dot.actor === stored?.dot.actor
+    return (
+      stored !== undefined && moves.some(move => mayTell(move) && wasStoredBefore(stored, move))
+    )
   }
 }
 
-/** True if one server has stored first `write` and then a move's tombstone, as their dots show. */
-function wasStoredFirst({ dot }: SupersededWrite, moves: readonly KnownMove[]): boolean {
-  return moves.some(
-    ({ tombstone }) => tombstone?.dot.actor === dot.actor && tombstone.dot.counter > dot.counter
-  )
+/**
+ * If one server has stored both `edit` and the move's tombstone, their dots show the order. Another
+ * server would have refused an edit that has missed the move, if it had had the tombstone.
+ */
+function wasStoredBefore(edit: Sibling, { tombstone }: KnownMove): boolean {
+  if (tombstone === undefined) return false
+  return tombstone.dot.actor === edit.dot.actor
+    ? tombstone.dot.counter > edit.dot.counter
+    : moveMissedBy(edit, [tombstone]) !== undefined
 }
 
 /**
@@ -162,6 +198,6 @@ function writesOf(sibling: Sibling): readonly SupersededWrite[] {
   return [sibling, ...sibling.superseded.filter(isWrite)]
 }
 
-function storedAs({ stored }: Site<object>, { dot }: SiblingInfo): Sibling | undefined {
-  return stored.find(each => formatDot(each.dot) === dot)
+function storedAs({ stored, moved }: Site<object>, { dot }: SiblingInfo): Sibling | undefined {
+  return [...stored, ...moved.map(each => each.stored)].find(each => formatDot(each.dot) === dot)
 }

@@ -9,6 +9,7 @@
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
+import type { MovedWrite } from '../../sync/outbox/moved-writes.ts'
 import type { Format } from './formats.ts'
 
 /** A key at which the entry may be, as its owners have it. */
@@ -20,8 +21,12 @@ export interface Site<Options> {
   readonly siblings: readonly SiblingInfo[]
   /** The same siblings as the owners store them, each with the writes that it has superseded. */
   readonly stored: readonly Sibling[]
-  /** The dots of those among these writes that this device knows to be its own. */
+  /** The dots of those siblings that this device knows to be its own. */
   readonly ownDots: readonly string[]
+  /** This device's writes of the key that a server has refused, because the entry has moved. */
+  readonly moved: readonly MovedWrite[]
+  /** Only with a codec: the paths, as JSON, to which this device has moved the entry from here. */
+  readonly ownRoute?: readonly string[]
   /** The list's format, with its encryption and its check. */
   readonly format: Format<unknown>
   readonly mayWrite: boolean
@@ -33,6 +38,8 @@ export interface RepairWrite {
   readonly replaces: readonly SiblingInfo[]
   /** `undefined` deletes. */
   readonly value?: Uint8Array
+  /** Only for the put of a move, in place of `value`: gets the request id of the delete before it. */
+  readonly valueAfterMove?: (moveId: string) => Uint8Array | undefined
   readonly expiresAtMs?: number
   /** Only for a delete: where the entry is now. The delete leaves the traces of a move. */
   readonly movesTo?: EntryPath

@@ -73,9 +73,9 @@ export class Strays {
     const hasSign = siblings.some(({ isMove }) => isMove) || !areOneEntry(stores)
     const cause = hasSign ? dotsOf(siblings) : ''
     const otherPlace = this.#otherPlaceOf(path, merged, hasSign)
-    if (otherPlace !== undefined) this.#suspect([path, JSON.parse(otherPlace) as EntryPath], cause)
-    else if (hasSign) this.#suspect([path], cause)
-    else if (missedMoveMsOf(merged) !== undefined) this.#suspect([path], '')
+    if (otherPlace !== undefined) this.suspect([path, JSON.parse(otherPlace) as EntryPath], cause)
+    else if (hasSign) this.suspect([path], cause)
+    else if (missedMoveMsOf(merged) !== undefined) this.suspect([path], '')
   }
 
   /** The format of a codec for one entry, whose reads notice an edit that has missed a move. */
@@ -85,7 +85,7 @@ export class Strays {
   ): Format {
     const read = (siblings: readonly SiblingInfo[]): unknown => {
       if (siblings.some(({ hasMissedMove }) => hasMissedMove))
-        this.#suspect([path], dotsOf(siblings))
+        this.suspect([path], dotsOf(siblings))
       return format.read(siblings)
     }
     return { ...format, read }
@@ -100,7 +100,7 @@ export class Strays {
     if (this.#isListening || engineLink.options.authorities.length > 0) return
     this.#isListening = true
     engineLink.events.addEventListener('move:contested', ({ detail: { list, id, dots } }) => {
-      if (isOfCodec(list)) this.#suspect([[list, id]], dots.join())
+      if (isOfCodec(list)) this.suspect([[list, id]], dots.join())
     })
     engineLink.listen('move:contested')
   }
@@ -129,7 +129,8 @@ export class Strays {
     return otherPlace
   }
 
-  #suspect(paths: readonly EntryPath[], cause: string): void {
+  /** `cause` tells one suspicion of these paths from the next. */
+  suspect(paths: readonly EntryPath[], cause: string): void {
     const name = JSON.stringify(paths)
     const known = this.#suspects.get(name)
     const isQuiet = known !== undefined && known.quietUntilMs > this.#engineLink.clock.monotonicMs()

@@ -73,6 +73,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   sent: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   refused: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
   decideRefused: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
+  redirects: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },
+  endRedirect: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
   export: { answer: 'stream', isFrequent: true, isCounted: true, isEndless: false },
   import: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   offerToPersist: { answer: 'result', isFrequent: true, isCounted: false, isEndless: true },

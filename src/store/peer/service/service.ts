@@ -7,6 +7,7 @@
  * `back`. A subscription is a call that stays open, and sends its updates through `back`.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { ImportOptions } from '../../api/device.ts'
 import type { SyncState } from '../../api/sync.ts'
 import { keysOf } from '../../engine/cluster/status.ts'
@@ -28,7 +29,13 @@ import type {
   TabCall
 } from '../../engine/input/options.ts'
 import { checkJoin, sortAddresses } from '../../engine/input/usable-addresses.ts'
-import { ownDotsAmong } from '../../sync/outbox/authorship.ts'
+import {
+  endRedirect,
+  movedWritesOf,
+  ownDotsAmong,
+  redirectReporter,
+  type RedirectResult
+} from '../../sync/outbox/moved-writes.ts'
 import {
   refusalReporter,
   refusedEntry,
@@ -40,6 +47,8 @@ import type { SyncUpdate } from '../../sync/outbox/sync-scopes.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
 import type { WaitPolicy } from '../../sync/requests/edit-basis.ts'
+import { siblingInfo } from '../../sync/requests/read-results.ts'
+import { textOf } from '../../support/text.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../../sync/requests/update.ts'
 import { OfflineLists } from '../../sync/watch/offline-lists.ts'
 import type { OfflineUpdate, RangePatch } from '../../sync/watch/patches.ts'
@@ -187,12 +196,31 @@ export function serviceOf(peer: Lifecycle) {
         })
       ),
     /**
-     * The siblings of a key at its owners, each with the writes that it has superseded, and the
-     * dots of those writes that this device has made.
+     * The siblings of a key at its owners, each with the writes that it has superseded, the dots of
+     * this device's among them, and its writes that the owners have refused for a move.
      */
     siblings: async (caller: Caller, key: Uint8Array, request: Request) => {
       const stored = (await peer.reads.read(key, localRequest(request, caller))).record.siblings
-      return { stored, ownDots: ownDotsAmong(peer.outbox.entries.ofKey(key), stored) }
+      const { entries } = peer.outbox
+      const ownDots = ownDotsAmong(entries.ofKey(key), stored)
+      const moved = movedWritesOf(entries, key, write =>
+        siblingInfo(write, { ofReplica: () => undefined }, textOf)
+      )
+      return { stored, ownDots, moved }
+    },
+    /** Tells a tab of each write that has missed a move (`../../sync/outbox/moved-writes.ts`). */
+    redirects: (caller: AskedCaller<readonly [EntryPath, string]>) =>
+      notifying(caller, notify =>
+        peer.sync.onChange(redirectReporter(() => peer.outbox.entries, notify))
+      ),
+    endRedirect: async (
+      _caller: Caller,
+      key: Uint8Array,
+      id: string | undefined,
+      result: RedirectResult
+    ) => {
+      peer.mustRun()
+      return endRedirect(peer.outbox, key, id, result, peer.run.clock.monotonicMs())
     },
     mayWrite: async (_caller: Caller, key: Uint8Array) =>
       running().tickets?.grants('write', key) !== false,

@@ -401,6 +401,7 @@ function others(tab: Tab): SpecialCalls {
     },
     offerParts: ({ signal, back }) =>
       tab.calls.run('offerParts', [], { signal, attempt: () => back }),
+    redirects: ({ back }) => tab.calls.run('redirects', [], { attempt: () => back }),
     forget: async (_, options) => {
       // If the page were closed before the engine has run, the data would stay. So the engine
       // starts now.

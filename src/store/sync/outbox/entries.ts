@@ -117,11 +117,14 @@ export class Entries implements OwnWrites {
     readonly held: UndeliveredEntries
     readonly delivered: StageEntries
     readonly refused: UndeliveredEntries
+    /** The refused entries that are being redirected, which `refused` leaves out. */
+    readonly redirected: UndeliveredEntries
   } = {
     waiting: new WaitingEntries(),
     held: new UndeliveredEntries(),
     delivered: new StageEntries(),
-    refused: new UndeliveredEntries()
+    refused: new UndeliveredEntries(),
+    redirected: new UndeliveredEntries()
   }
   /** Hears that an entry has moved to another stage, or has left. It must change nothing. */
   onMove: ((entry: OutboxEntry) => void) | undefined
@@ -162,7 +165,8 @@ export class Entries implements OwnWrites {
   /** True for a delete of a batch whose other writes are not all acknowledged. */
   awaitsPuts({ batch, value }: OutboxEntry): boolean {
     if (batch === 0 || value !== undefined) return false
-    return this.at.waiting.ofBatch(batch).puts.size + this.at.refused.ofBatch(batch).puts.size > 0
+    const { waiting, refused, redirected } = this.at
+    return [waiting, refused, redirected].some(each => each.ofBatch(batch).puts.size > 0)
   }
 
   /** Adds an entry that has its stage already: it was loaded, or was taken out for a while. */
@@ -231,7 +235,7 @@ export class Entries implements OwnWrites {
 
   /** The entries that are not delivered, oldest first. */
   undelivered(): readonly OutboxEntry[] {
-    return [this.at.waiting, this.at.held, this.at.refused]
+    return [this.at.waiting, this.at.held, this.at.refused, this.at.redirected]
       .flatMap(({ entries }) => [...entries.values()])
       .sort(byNumber)
   }
@@ -292,7 +296,8 @@ export class Entries implements OwnWrites {
     return entry.standsInForCachedCopy || !this.#isTooOldToShow(entry)
   }
 
-  #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {
+  #atStageOf({ stage, isRedirected }: OutboxEntry): StageEntries | undefined {
+    if (isRedirected) return this.at.redirected
     return isStoredStage(stage) ? this.at[stage] : undefined
   }
 }

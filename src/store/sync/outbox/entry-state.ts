@@ -14,6 +14,8 @@
  * the old generation for good. Most states live for milliseconds, and would then last until a full
  * garbage collection (see `dynamo/core/containers/in-flight-map.ts`).
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import { movedReasons } from '../../../dynamo/core/move-traces.ts'
 import { emptyContext, type CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
@@ -30,7 +32,8 @@ export const nextStages: Readonly<Record<Stage, readonly Stage[]>> = {
   // An acknowledged write waits again if a read shows that the owners have lost it.
   held: ['delivered', 'waiting'],
   delivered: ['waiting'],
-  refused: ['waiting'],
+  // A refused write is refused anew if its redirect fails (`moved-writes.ts`).
+  refused: ['waiting', 'refused'],
   // The disk was full, and the call failed while an attempt was under way. That attempt succeeded.
   withdrawn: ['held', 'delivered']
 }
@@ -168,13 +171,28 @@ export class Refused {
   readonly before: Waiting
   /** The validation error of a `rejected` write, in UTF-8. */
   readonly validationError: Uint8Array | undefined
+  /**
+   * True while the device takes a write that has missed a move to the entry's new key
+   * (`moved-writes.ts`). To the app, such a write is unsent, and not refused.
+   */
+  readonly isRedirected: boolean
 
-  constructor(reason: RefusalReason, before: Waiting, validationError?: Uint8Array) {
+  constructor(
+    reason: RefusalReason,
+    before: Waiting,
+    validationError?: Uint8Array,
+    isRedirected = saysMoved(validationError)
+  ) {
+    this.isRedirected = isRedirected
     this.validationError = validationError
     this.reason = reason
     this.before = before
   }
 }
+
+/** True for the reason with which a server asks a device to redirect its write. */
+export const saysMoved = (reason: Uint8Array | undefined): boolean =>
+  reason !== undefined && decodeUtf8(reason) === movedReasons.redirect
 
 /**
  * The place of a write in its key's history, as a coordinator assigns it. `stamp` is a logical

@@ -75,7 +75,6 @@ export interface Write extends Provenance {
 /** The most writes of other writers that an entry keeps naming. See `nameOthersSeenBy`. */
 const namedOthersMax = 3
 const noRequests: readonly RequestId[] = []
-const noWrites: readonly SupersededWrite[] = []
 const noCallRecords: readonly CallRecord[] = []
 
 export class OutboxEntry implements Write {
@@ -84,7 +83,7 @@ export class OutboxEntry implements Write {
   readonly key: Uint8Array
   /** The map key: `key` as a string ({@link toMapKey}). The write itself is known by `request`. */
   readonly name: string
-  /** Only a rebase changes the value, the request id and the expiry. */
+  /** Only a rebase or a redirect changes the value, the request id and the expiry. */
   value: Uint8Array | undefined
   request: RequestId
   readonly isUpdate: boolean
@@ -148,11 +147,6 @@ export class OutboxEntry implements Write {
    * earlier series. The list is empty if the entry has replaced no other.
    */
   series = noRequests
-  /**
-   * The acknowledged writes of this device whose place this entry has taken, latest first
-   * (`authorship.ts`). They are in memory only.
-   */
-  ownPast = noWrites
 
   constructor(
     number: number,
@@ -187,6 +181,11 @@ export class OutboxEntry implements Write {
     const { state } = this
     if (state.stage === 'refused') return state.before.echo
     return state.stage === 'waiting' ? state.echo : undefined
+  }
+
+  /** True if the write has missed a move, and this device is taking it to the entry's new key. */
+  get isRedirected(): boolean {
+    return this.state.stage === 'refused' && this.state.isRedirected
   }
 
   /** Bytes of its key and value. */

@@ -15,9 +15,11 @@
  * all its puts have succeeded.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { isMoveTombstone, movedReasons } from '../../../dynamo/core/move-traces.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { textOf } from '../../support/text.ts'
 import type { Run } from '../../engine/driver/run.ts'
+import type { Caller } from './callers.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { asWithdrawn, Refused, Waiting, type RefusalReason } from './entry-state.ts'
@@ -136,7 +138,11 @@ export class FailedWrites {
     // kept.
     if (next?.isReplaceable === true && entry.isReplaceable) this.#steps.replace(entry, next)
     else this.#keepAsRefused(entry, new Refused(reason, state, failure.reason?.slice()), failure)
-    for (const each of later) this.refused(each, reason, outcome)
+    // If Ben's edit cannot follow Ada's move, his own later move must still be joined with hers.
+    const isFinal = outcome?.reason !== undefined && textOf(outcome.reason) === movedReasons.final
+    const ownMove = isFinal ? later.findIndex(isMoveTombstone) : -1
+    for (const each of ownMove < 0 ? later : later.slice(0, ownMove))
+      this.refused(each, reason, outcome)
     this.refuseDeletesOf(entry)
   }
 
@@ -163,8 +169,23 @@ export class FailedWrites {
     this.#steps.storeAndShow(entry)
     // These callers' writes stay in the refused entry, and a `retry()` would still send them. So
     // the callers are told that their writes may yet take effect (`mayHaveHappened`).
-    for (const { request, resolve } of callers)
+    const fail = ({ request, resolve }: Caller): void =>
       resolve({ ...failure, request, mayHaveHappened: true })
+    if (!state.isRedirected) {
+      callers.forEach(fail)
+      return this.#report(entry, state)
+    }
+    // The call of a redirected write resolves as it would offline, once the write is on the disk.
+    this.#steps.notifyChange()
+    void this.#steps.rows.save(entry).then(() => {
+      const isLost = this.#entries.contains(entry) && !this.#steps.rows.isStored(entry)
+      for (const caller of callers)
+        if (isLost) fail(caller)
+        else caller.resolve(this.#steps.storedHere(caller))
+    })
+  }
+
+  #report(entry: OutboxEntry, state: Refused): void {
     const { events, options, metrics } = this.#dependencies
     const error = refusalError(entry, state)
     metrics.count('outbox.refused')
@@ -173,6 +194,43 @@ export class FailedWrites {
     })
     events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
     this.#steps.notifyChange()
+  }
+
+  /**
+   * Lists a write that has missed a move as refused, with the deletes that wait for it, because its
+   * redirect has failed. `value` takes the place of the tombstone of a move.
+   */
+  async list(entry: OutboxEntry, reason: Uint8Array, value?: Uint8Array): Promise<void> {
+    const { deletes } = this.#entries.at.redirected.ofBatch(entry.batch)
+    const listed = [entry, ...(entry.value === undefined ? [] : deletes)]
+    if (value !== undefined) {
+      this.#entries.remove(entry)
+      entry.value = value
+      entry.expiresAtMs = entry.batch = 0
+      this.#entries.add(entry)
+    }
+    for (const each of listed) {
+      if (each.state.stage !== 'refused') continue
+      const state = new Refused('rejected', each.state.before, reason, false)
+      const isNews = each.isRedirected
+      this.#entries.move(each, state)
+      if (isNews) this.#report(each, state)
+    }
+    this.#steps.rows.updateTogether(listed)
+    await this.#steps.rows.save(entry)
+  }
+
+  /** Removes a write that has reached its entry's new key. The deletes of its batch may then go. */
+  async redirected(entry: OutboxEntry): Promise<void> {
+    const { redirected, refused } = this.#entries.at
+    const deletes = [redirected, refused].flatMap(each => [...each.ofBatch(entry.batch).deletes])
+    this.#steps.remove(entry)
+    const released = deletes.filter(each => each !== entry && !this.#entries.awaitsPuts(each))
+    for (const each of released) this.waitAgainIfRefused(each)
+    this.#steps.rows.updateTogether([entry, ...released])
+    this.#steps.notifyChange()
+    for (const { name } of released) this.#steps.sender.wake(name, false)
+    await this.#steps.rows.save(entry)
   }
 
   /**

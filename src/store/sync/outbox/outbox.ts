@@ -36,7 +36,6 @@ import type { Span } from '../local/spans.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { Acknowledgements } from './acknowledgements.ts'
-import { passOnOwnPast } from './authorship.ts'
 import { assignBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Coalescing } from './coalescing.ts'
@@ -219,8 +218,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (protocol.isClient && loaded.length > 0) await this.#rows.loadChanges(loaded)
     // If a batch moves an item and its put is refused, its deletes must be refused too. The last
     // run may have ended after it had stored the put's refusal, and before it had stored theirs.
-    for (const entry of [...this.entries.at.refused.entries.values()])
-      this.failed.refuseDeletesOf(entry)
+    for (const entry of this.entries.undelivered()) this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       // The first of these cases that applies decides (`retention.ts`). If none does, the write
       // just stays.
@@ -453,10 +451,10 @@ export class Outbox implements Overlay, SendingOutbox {
    * @throws `ERR_OUTBOX_FULL` unless writes of `moreBytes` have space in place of `replaced`
    */
   mustHaveCapacity(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
-    const { waiting, held, refused } = this.entries.at
-    const count = waiting.size + held.size + refused.size - replaced.length
+    const { waiting, held, refused, redirected } = this.entries.at
+    const count = waiting.size + held.size + refused.size + redirected.size - replaced.length
     const replacedBytes = replaced.reduce((sum, other) => sum + other.bytes, 0)
-    const bytes = waiting.bytes + held.bytes + refused.bytes - replacedBytes
+    const bytes = waiting.bytes + held.bytes + refused.bytes + redirected.bytes - replacedBytes
     if (count + moreWrites > outboxWritesMax || bytes + moreBytes > outboxBytesMax)
       throw outboxFull(count, bytes, refused.size)
   }
@@ -550,7 +548,8 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /** True if no write waits for a server. Refused ones wait for the application. */
   get isDelivered(): boolean {
-    return this.entries.at.waiting.size + this.entries.at.held.size === 0
+    const { waiting, held, redirected } = this.entries.at
+    return waiting.size + held.size + redirected.size === 0
   }
 
   // 4. After the acknowledgement: do the owners still have the write?
@@ -654,7 +653,6 @@ export class Outbox implements Overlay, SendingOutbox {
         ...later.callRecords
       ]
     passOnChange(this.#dependencies.protocol.peerId, earlier, later)
-    passOnOwnPast(earlier, later)
     earlier.replacement = later
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)

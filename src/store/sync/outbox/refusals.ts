@@ -99,8 +99,9 @@ export function refusedEntry({ at }: Entries, id: string): OutboxEntry | undefin
 export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
   return entries
     .undelivered()
-    .filter(({ key, stage }) => stage === 'refused' || !isAddressKey(key))
-    .map(entry => ({ ...toOutboxWrite(entry), state: entry.stage as UnsentWrite['state'] }))
+    .map(entry => ({ entry, state: entry.isRedirected ? 'waiting' : entry.stage }))
+    .filter(({ entry, state }) => state === 'refused' || !isAddressKey(entry.key))
+    .map(({ entry, state }) => ({ ...toOutboxWrite(entry), state: state as UnsentWrite['state'] }))
 }
 
 /** Returns a function that tells what has changed since it was last called. */

@@ -41,7 +41,13 @@ import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
-import { refusalReasons, type Receipt, type RefusalReason, type Waiting } from './entry-state.ts'
+import {
+  refusalReasons,
+  saysMoved,
+  type Receipt,
+  type RefusalReason,
+  type Waiting
+} from './entry-state.ts'
 import type { Invariants } from './invariants.ts'
 import { hasProvisionalDots } from './provisional.ts'
 import { isProvisional } from './provisional-actor.ts'
@@ -511,6 +517,11 @@ export class Sender {
     const { entries, rebasing, acknowledgements } = this.#outbox
     // After a restore, the write may depend on one that another device is about to send again.
     if (entry.isAcceptedAndWaiting && this.#outbox.restores.areOthersResending) return 'back off'
+    // A write that has missed a move is redirected (`moved-writes.ts`), so its call must not fail.
+    if (saysMoved(outcome.reason)) {
+      entry.accept()
+      return this.#refuse(entry, 'rejected', outcome)
+    }
     const mayCarryMore = entry.change !== undefined || entries.of(entry.name).length > 1
     if (!mayCarryMore || !this.#isGranted('read', entry)) return this.#handleFailure(entry, outcome)
     // If this read fails, the write is tried again, and the rejection counts only after
@@ -556,7 +567,7 @@ export class Sender {
     // A ticket with the missing grant may arrive during the read below. The entry is then not
     // refused, but stays to be sent.
     const wasGranted = this.#isGranted('write', entry)
-    const record = await this.#readBeforeLeaving(entry)
+    const record = await this.#readBeforeLeaving(entry, outcome)
     if (record === undefined && this.#failuresOf(entry) < refusalTriesMax) return 'back off'
     if (!this.#isStillToSend(entry)) return 'done'
     // If the owners have the write, an earlier attempt has stored it. So it counts as acknowledged,
@@ -573,13 +584,16 @@ export class Sender {
    * the owners know it only as superseded. The owners' record may contain the write, so the view
    * must get that record first.
    *
-   * The read is skipped if the peer has stopped, if a call still waits for the entry, or if this
-   * device may not read the key. The result is then an empty record. It is `undefined` if the read
+   * The read is skipped if the peer has stopped, if a call is about to fail with the entry, or if
+   * this device may not read the key. The result is then an empty record. It is `undefined` if the read
    * has failed.
    */
-  async #readBeforeLeaving(entry: OutboxEntry): Promise<WholeRecord | undefined> {
-    if (this.#isStopped || this.#hasCaller(entry) || !this.#isGranted('read', entry))
-      return emptyRecord
+  async #readBeforeLeaving(
+    entry: OutboxEntry,
+    outcome?: PutOutcome
+  ): Promise<WholeRecord | undefined> {
+    const callFails = this.#hasCaller(entry) && !saysMoved(outcome?.reason)
+    if (this.#isStopped || callFails || !this.#isGranted('read', entry)) return emptyRecord
     const read = await this.#read(entry.key)
     if (read.status === 'ok' && !this.#isStopped) this.#outbox.ownersAnswered(entry.key, read)
     return read.status === 'ok' || read.status === 'too-large' ? read.record : undefined

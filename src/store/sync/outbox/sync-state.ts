@@ -429,7 +429,7 @@ export class SyncStates {
     const failed =
       scope === undefined ? [...this.#failedScopes.entries()].map(([id]) => id) : [scope.id]
     for (const id of failed) if (this.#hasFailed(id)) yield { state: 'refused', scopes: [id] }
-    for (const stage of ['refused', 'waiting', 'held'] as const)
+    for (const stage of ['refused', 'waiting', 'held', 'redirected'] as const)
       for (const { key } of this.#entriesAt(stage, scope))
         yield { state: stage === 'refused' ? 'refused' : this.#stateOfUnsent(key), key }
     // A *dependent* write is sent only after the writes before it (`dependent-writes.ts`). Say that
@@ -443,12 +443,14 @@ export class SyncStates {
 
   /** For a key or a list, one entry is enough. It is found without a walk through the outbox. */
   #entriesAt(
-    stage: Exclude<StoredStage, 'delivered'>,
+    stage: Exclude<StoredStage, 'delivered'> | 'redirected',
     scope: Scope | undefined
   ): Iterable<OutboxEntry> {
     const { entries } = this.#peer.outbox
     if (scope === undefined || scope.id === wholePeer) return entries.at[stage].entries.values()
-    const own = scope.isKey ? entries.of(scope.name).find(each => each.stage === stage) : undefined
+    const isAtStage = (each: OutboxEntry): boolean =>
+      entries.at[stage].entries.get(each.number) === each
+    const own = scope.isKey ? entries.of(scope.name).find(isAtStage) : undefined
     const entry = own ?? entries.at[stage].oldestIn(scope.id)
     return entry === undefined ? [] : [entry]
   }

@@ -1,16 +1,18 @@
 /**
  * Lets a caller wait until outbox entries have reached a server. An entry is *unsent* while it is
- * `waiting` (no peer has acknowledged it) or `held` (only other devices have).
+ * `waiting` (no peer has acknowledged it) or `held` (only other devices have), and while it is being
+ * redirected to its entry's new key (`moved-writes.ts`).
  */
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 
 export function unsentOf({ at }: Entries): readonly OutboxEntry[] {
-  return [...at.waiting.entries.values(), ...at.held.entries.values()]
+  return [at.waiting, at.held, at.redirected].flatMap(({ entries }) => [...entries.values()])
 }
 
 export function isUnsent(entries: Entries, entry: OutboxEntry): boolean {
-  return (entry.stage === 'waiting' || entry.stage === 'held') && entries.contains(entry)
+  const { stage, isRedirected } = entry
+  return (stage === 'waiting' || stage === 'held' || isRedirected) && entries.contains(entry)
 }
 
 /**

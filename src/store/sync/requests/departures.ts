@@ -4,12 +4,12 @@
  * (`dynamo/core/move-traces.ts`). There are two: a tombstone that is marked as that of a move, and
  * a *forwarding address*, which is a second key that says where the job went.
  *
- * A tombstone has no payload, so its mark is an `expiresAtMs` of 1, 2 or 3, which no ordinary write
+ * A tombstone has no payload, so its mark is an `expiresAtMs` of 1 to 5, which no ordinary write
  * has. The mark says what becomes of a *late edit*, one like Ben's that has missed the move:
  *
  * - `followed`: the entry is of a data type (a CRDT), and late edits follow it.
  * - `ofCodec`: the entry is a codec's value (opaque bytes), and late edits follow it.
- * - `closed`: a server refuses late edits.
+ * - `closed`: late edits do not follow, and a server refuses them for good.
  *
  * The running peer decides, because it has the ticket, whose grants say what the user may write.
  */

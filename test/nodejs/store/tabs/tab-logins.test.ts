@@ -3,7 +3,10 @@ import { expect, test } from 'vitest'
 import {
   authorityOf,
   createKey,
+  counter,
   issueTicket,
+  moveEntry,
+  record,
   type Peer,
   type PeerOptions
 } from '../../../../src/entry/nodejs.ts'
@@ -196,4 +199,27 @@ test('the call of a tab that stops is aborted, and that tab is asked no more', a
   leader.login = 'refused'
   await errorOf(() => leader.peer.renewTicket())
   expect(follower.calls.map(({ aborted }) => aborted)).toEqual([true])
+})
+
+test('an edit follows its moved entry, although only a following tab knows the collection', async () => {
+  const { server, open } = await siteWithServer()
+  const [leader, follower] = [await open('ada'), await open('ada')]
+  const of = record({ euros: counter() })
+  const bills = (peer: Peer, list: string) => peer.collection('board', { of }).in('firm').in(list)
+  const source = ['board:firm:new', '7'] as const
+  await bills(server, 'new').put('7', { euros: 80 })
+  const before = await server.get(source)
+  await bills(server, 'new').update('7', () => ({ euros: 85 }))
+  const [tipped = ''] = (await server.get(source)).values
+  await server.update(source, () => before.values[0])
+  const { context } = await follower.peer.get(source)
+  await moveEntry(bills(server, 'new'), '7', { to: bills(server, 'paid') })
+  const refusals: unknown[] = []
+  leader.peer.addEventListener('write:refused', event => refusals.push(event))
+  const paid = bills(follower.peer, 'paid')
+  await follower.peer.put(source, context, tipped)
+  await follower.peer.sent()
+  expect((await paid.get('7')).value).toEqual({ euros: 85 })
+  expect((await bills(server, 'new').get('7')).value).toBeUndefined()
+  expect(refusals).toEqual([])
 })

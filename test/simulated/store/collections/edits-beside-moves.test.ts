@@ -10,6 +10,7 @@ import {
   json,
   map,
   moveEntry,
+  readableValues,
   record,
   set,
   text,
@@ -92,8 +93,6 @@ describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
     await cluster.run(1000)
     await cluster.ask(ben, move('u:new', 'u:paid'))
     cluster.heal()
-    // Under access rules, only the later mover's device deletes the other copy.
-    if (topology === 'clients') await afterLook(cluster, ben, 'u:March', 'u:paid')
     expect(await afterLook(cluster, ada, 'u:March', 'u:paid')).toEqual([undefined, dinner])
   })
 
@@ -104,9 +103,7 @@ describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
     await cluster.run(1000)
     await cluster.ask(ben, move('u:new', 'u:paid'))
     cluster.heal()
-    expect(await afterLook(cluster, ada, 'u:March', 'u:paid')).toEqual(
-      topology === 'clients' ? [tipped, undefined] : [undefined, tipped]
-    )
+    expect(await afterLook(cluster, ada, 'u:March', 'u:paid')).toEqual([undefined, tipped])
   })
 
   test('an entry that has moved onto a taken id goes back', async () => {
@@ -175,38 +172,105 @@ describe('under access rules', () => {
     expect(await afterLook(cluster, ada, 'u:firm:new', to)).toEqual([undefined, dinner])
   })
 
-  test("nobody forwards another user's late edit with her own rights", async () => {
+  const lists = ['u:firm:new', 'u:firm:paid'] as const
+
+  test('an edit follows with no look at its source, and the app sees no refusal', async () => {
     const { cluster, ada, ben } = await withLateTip(['u:firm'])
-    await cluster.ask(ada, move('u:firm:new', 'u:firm:approved'))
+    await cluster.ask(ada, move(...lists))
+    const seen = new Set<unknown>()
+    await cluster.ask(ben, async peer => {
+      peer.sync().subscribe(state => seen.add(state))
+      peer.refused().subscribe(writes => writes.length > 0 && seen.add('refused'))
+      peer.addEventListener('write:refused', () => seen.add('refused'))
+    })
+    cluster.heal()
+    await cluster.ask(ben, peer => peer.sent())
+    await cluster.stop(ben)
+    const look = (peer: Peer) => bills(peer, lists[1]).get('7')
+    expect((await cluster.ask(ada, look)).value).toEqual(tipped)
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+    expect([...seen]).not.toContain('refused')
+  })
+
+  test('a call that is refused for a move resolves, and its edit follows', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    const late = await cluster.ask(ben, peer => peer.get([lists[0], '7']))
+    await cluster.ask(ada, move(...lists))
     cluster.heal()
     await cluster.run(60_000)
-    expect(await cluster.ask(ben, async peer => peer.sync().snapshot())).toBe('on the server')
-    await cluster.stop(ben)
-    for (const reader of [ada, server])
-      expect(await afterLook(cluster, reader, 'u:firm:new', 'u:firm:approved')).toEqual([
-        tipped,
-        dinner
-      ])
+    await cluster.ask(ben, peer => peer.put([lists[0], '7'], late.context, late.values[0] ?? ''))
+    expect(await refusedOf(cluster, ben)).toEqual([])
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+  })
+
+  test('a sign-out waits for an edit to follow', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await cluster.ask(ada, move(...lists))
+    cluster.heal()
+    await cluster.ask(ben, peer => peer.forget({ timeoutMs: 60_000 }))
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, tipped])
+  })
+
+  test('edits follow once, although their writer reloads when they are refused', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await cluster.ask(ben, tip(lists[0]))
+    await cluster.ask(ada, move(...lists))
+    cluster.heal()
+    const seesMove = async (peer: Peer) =>
+      (await peer.get([lists[0], '7'])).siblings.every(({ isMove }) => isMove)
+    while (!(await cluster.ask(ben, seesMove))) await cluster.run(100)
+    expect(await cluster.ask(ben, peer => peer.outbox())).toMatchObject([{ state: 'waiting' }])
+    await cluster.restart(ben)
+    await cluster.ask(ben, async peer => void bills(peer, lists[0]))
+    expect(await afterLook(cluster, ada, ...lists)).toEqual([undefined, { ...dinner, euros: 90 }])
+    expect(await cluster.ask(ben, peer => peer.outbox())).toEqual([])
+  })
+
+  test('a move is handed back if its entry has gone to another team', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await cluster.ask(ben, move(...lists))
+    await cluster.ask(ada, move(lists[0], 'u:other'))
+    cluster.heal()
+    expect(await refusedOf(cluster, ben)).toEqual([...handedBack, ...handedBack])
+    expect(await afterLook(cluster, ada, ...lists, 'u:other')).toEqual([
+      undefined,
+      undefined,
+      dinner
+    ])
+  })
+
+  test('a planted address leads an edit to no other copy of its entry', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await cluster.ask(ada, async peer => {
+      const [copy = ''] = (await peer.get([lists[0], '7'])).values
+      await move(...lists)(peer)
+      await peer.put(['u:firm:public', '7'], null, copy)
+      await peer.update([addressListOf(lists[0]), '7'], () => '[["u:firm:public","7"]]')
+    })
+    cluster.heal()
+    expect(await refusedOf(cluster, ben)).toMatchObject([['7', expect.stringContaining('moved')]])
+    expect(await afterLook(cluster, ada, 'u:firm:public')).toEqual([dinner])
   })
 
   test.each([
-    ['types on', 40, false],
-    ['reloads', 0, true],
-    ['reloads and types on', 2, true]
-  ])('an edit follows although its writer %s', async (_, edits, reloads) => {
+    ['has changed nothing', (old: typeof dinner) => old, [undefined, tipped]],
+    [
+      'may have removed a secret',
+      (old: typeof dinner) => ({ ...old, title: '' }),
+      [tipped, undefined]
+    ]
+  ])('an earlier edit meets a move to another collection that %s', async (_, change, shown) => {
     const { cluster, ada, ben } = await withLateTip(['u:firm'])
-    await cluster.ask(ben, tip('u:firm:new'))
-    await cluster.ask(ada, move('u:firm:new', 'u:firm:paid'))
-    cluster.heal()
+    await goOffline(cluster, ada, lists[0])
+    await cluster.ask(ada, peer =>
+      moveEntry(bills(peer, lists[0]), '7', { to: bills(peer, 'archive:firm'), change })
+    )
+    cluster.network.reconnect(ben)
     await cluster.run(60_000)
-    if (reloads) await cluster.restart(ben)
-    await cluster.ask(ben, async peer => {
-      for (let edit = 0; edit < edits; edit++) await tip('u:firm:new')(peer)
-    })
-    expect(await afterLook(cluster, ben, 'u:firm:new', 'u:firm:paid')).toEqual([
-      undefined,
-      { ...dinner, euros: 90 + 5 * edits }
-    ])
+    await cluster.stop(ben)
+    cluster.heal()
+    const [open, archived] = await afterLook(cluster, ada, lists[0], 'archive:firm')
+    expect([open?.euros, archived?.euros]).toEqual(shown.map(each => each?.euros))
   })
 
   test('the mover forwards an edit that was stored before her move', async () => {
@@ -319,9 +383,12 @@ describe('a repair lends no rights to Ben, who may write only "new"', () => {
     await cluster.ask(laptop, renumber)
     await comeBack(laptop)
     expect(await approved()).toEqual(value)
-    // An edit in "approved" is not for his eyes. Ada's move then counts, and his copy goes.
+    // He may not move the entry out of "approved". So his copy goes, and he gets its value back.
     const renumbered = await cluster.ask(laptop, peer => bills(peer, source).get('8'))
-    expect(renumbered.value).toEqual(value === dinner ? dinner : undefined)
+    expect(renumbered.value).toBeUndefined()
+    expect(await refusedOf(cluster, laptop)).toEqual(handedBack)
+    const [refused] = await cluster.ask(laptop, peer => peer.outbox())
+    expect(readableValues(refused?.values ?? [])).toMatchObject([{ value: dinner }])
   })
 
   describe('if he chooses ids that begin like those of Ada', () => {
@@ -364,14 +431,9 @@ describe('a repair lends no rights to Ben, who may write only "new"', () => {
         moveEntry(notes(peer, 'new'), '7', { to: notes(peer, 'approved') })
       )
       await cluster.run(20_000)
-      // While the address is gone, the server does not know where a late edit would go.
-      await cluster.ask(ben, async peer => {
-        const addressKey = [addressListOf(source), '7'] as const
-        const address = await peer.get(addressKey)
-        await peer.delete(addressKey, address.context)
-        await peer.put(key, context, 'Caviar', await likeAdas(peer))
-        await peer.update(addressKey, () => address.values[0])
-      })
+      // A value that supersedes no write is no late edit, so the server stores it.
+      await cluster.ask(ben, async peer => peer.put(key, null, 'Caviar', await likeAdas(peer)))
+      await cluster.ask(ben, peer => peer.put(key, context, 'Oysters'))
       const look = (peer: Peer) =>
         Promise.all(['new', 'approved'].map(async list => (await notes(peer, list).get('7')).value))
       await cluster.ask(ada, look)
@@ -389,7 +451,7 @@ describe('a repair lends no rights to Ben, who may write only "new"', () => {
           to: [source, '8'],
           namesSource: true,
           wallMs: cluster.peer(laptop).clock.wallMs(),
-          lineage: { moves: [await adasMoveId(peer)], runs: [] }
+          id: await adasMoveId(peer)
         })
         await peer.put([source, '8'], null, encodeStore(moved), await likeAdas(peer))
       })
@@ -499,6 +561,9 @@ test('an edit follows into another collection, once its page has opened that', a
   const { cluster, ada, ben } = await withLateTip(['u:firm', 'archive:firm'])
   await cluster.ask(ada, move('u:firm:new', 'archive:firm'))
   cluster.heal()
+  expect(await refusedOf(cluster, ben)).toHaveLength(1)
+  await afterLook(cluster, ben, 'archive:firm')
+  expect(await refusedOf(cluster, ben)).toEqual([])
   expect(await afterLook(cluster, ben, 'u:firm:new', 'archive:firm')).toEqual([undefined, tipped])
 })
 
@@ -631,8 +696,11 @@ describe.each([
     cluster.heal()
     const seesMove = async (peer: Peer) =>
       (await peer.get(['u:new', '7'])).siblings.some(({ isMove }) => isMove)
-    for (let look = 0; look < 600 && !(await cluster.ask(ben, seesMove)); look++)
-      await cluster.run(100)
+    // A client never has its edit beside the tombstone. It types on while the first is on its way.
+    if (topology === 'clients') await cluster.ask(ben, write('new', 'Lu'))
+    else
+      for (let look = 0; look < 600 && !(await cluster.ask(ben, seesMove)); look++)
+        await cluster.run(100)
     await cluster.ask(ben, write('new', 'Lunch'))
     expect(await shown('new', 'paid')).toEqual([[], ['Dinner', 'Lunch']])
   })

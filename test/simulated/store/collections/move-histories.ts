@@ -70,32 +70,6 @@ export interface Story {
   readonly hasCodec?: true
 }
 
-/**
- * Finds the entries that may stay twice under access rules, because no device may join the copies:
- * a copy that a move has left behind has been moved too, or has the edits of two devices.
- */
-class Contests {
-  readonly tags = new Set<string>()
-  /** Where the last move has taken each entry. */
-  readonly #homes = new Map<string, string>()
-  readonly #editors = new Map<string, Set<Peer>>()
-
-  noteMove(tag: string, from: string, to: string): void {
-    if (this.#isLeftBehind(tag, from)) this.tags.add(tag)
-    this.#homes.set(tag, to)
-  }
-
-  noteEdit(tag: string, place: string, editor: Peer): void {
-    const editors = new Set(this.#editors.get(tag + place)).add(editor)
-    this.#editors.set(tag + place, editors)
-    if (editors.size > 1 && this.#isLeftBehind(tag, place)) this.tags.add(tag)
-  }
-
-  #isLeftBehind(tag: string, place: string): boolean {
-    return (this.#homes.get(tag) ?? place) !== place
-  }
-}
-
 /** Each history begins with a move while somebody may be offline. */
 const opening: readonly Act[] = ['link', 'link', 'move']
 
@@ -103,7 +77,8 @@ const opening: readonly Act[] = ['link', 'link', 'move']
 export async function playMoves(topology: Topology, seed: number, story: Story): Promise<number> {
   const random = prng(seed)
   const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item
-  const { cluster, devices } = await worldOf(topology, seed)
+  const { cluster, devices: atStart } = await worldOf(topology, seed)
+  const devices: [PeerId, ...PeerId[]] = [...atStart]
   const sealed = <Inner extends Parameters<typeof encrypted>[0]>(inner: Inner) =>
     seed % 3 === 0 ? encrypted(inner, keys) : inner
   const hasOneMover = story.hasCodec === true && topology === 'clients'
@@ -159,7 +134,6 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const deleted = new Set<string>()
   const hours = new Map<string, number>(tags.map(tag => [tag, 1]))
   let moves = 0
-  const contests = new Contests()
   for (const [at, tag] of tags.entries())
     await cluster.ask(devices[0], peer =>
       story.hasCodec
@@ -188,7 +162,6 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const change = story.hasCodec ? noting : story.hasArchive && ((old: Card) => fitted(old, to))
     if (!(await moveEntry(from, id, { to: listAt(peer, to), newId, change })).isMoved) return
     moves++
-    contests.noteMove(tag, list + id, to + newId)
     // The move of a codec's value takes the merge of its siblings along, as an update would.
     for (const each of mergedAway) owed.delete(each)
   }
@@ -200,7 +173,6 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const { list, id, value, notes } = picked
     const [from, { tag }] = [listAt(peer, list), value]
     log.push(`  ${list}/${id} ${notes.join()}`)
-    if (act !== 'move') contests.noteEdit(tag, list + id, peer)
     if (act === 'move') {
       await move(peer, shown, picked)
     } else if (act === 'count') {
@@ -228,6 +200,32 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   }
 
   const offline = new Set<PeerId>()
+  /** A sign-out that would lose work fails. After any other, the user goes on with a new device. */
+  const signOut = async (device: PeerId): Promise<void> => {
+    const isOut = await cluster.ask(device, peer =>
+      peer.forget().then(
+        () => true,
+        (error: unknown) => {
+          if (isStoreError(error) && error.code === 'ERR_UNSENT_WRITES') return false
+          throw error
+        }
+      )
+    )
+    log.push(`${devices.indexOf(device)} signs out: ${isOut}`)
+    if (!isOut) return
+    offline.delete(device)
+    devices[devices.indexOf(device)] = await cluster.client(own('u'))
+  }
+  /** In one step of four, a client reloads or signs out. */
+  const interrupt = async (device: PeerId): Promise<void> => {
+    const chance = random.below(8)
+    // With a codec, an edit that the server had before the move needs its writer's or its mover's device.
+    const isNeeded = story.hasCodec === true && device === devices[0]
+    if (chance === 0 && !isNeeded) await signOut(device)
+    if (chance !== 1) return
+    log.push(`${devices.indexOf(device)} reloads`)
+    await cluster.restart(device)
+  }
   for (let step = 0; step < 24; step++) {
     const [drawn, act] = [pick(devices), opening[step] ?? pick(story.acts)]
     const device = hasOneMover && act === 'move' ? devices[0] : drawn
@@ -248,35 +246,10 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       )
     // A repair begins a quarter of a second after a read, so the next act may cut into one.
     await cluster.run(pick([100, 255, 270, 3000, 20_000]))
+    if (topology === 'clients' && step >= opening.length) await interrupt(device)
   }
   cluster.heal()
   await settle(6)
-  /** A user joins the copies of a contested entry, by moving one onto another. A codec's is deleted. */
-  const join = async (peer: Peer, tag: string): Promise<void> => {
-    const copies = (await look(peer)).filter(({ value }) => value.tag === tag)
-    // The archive is the last list, so no copy loses its hours.
-    const [kept, ...others] = copies
-    for (const { list, id, notes } of others) {
-      if (kept === undefined) return
-      log.push(`join ${list}/${id} with ${kept.list}/${kept.id}`)
-      const [from, to] = [listAt(peer, list), listAt(peer, kept.list)]
-      if (story.hasCodec) {
-        await peer.batch(batch => batch.delete(from, id))
-        for (const each of notes) owed.delete(each)
-      } else {
-        const change = story.hasArchive && ((old: Card) => fitted(old, kept.list))
-        await moveEntry(from, id, { to, newId: kept.id, change })
-      }
-    }
-  }
-  const joinContested = async (): Promise<void> => {
-    if (topology !== 'clients' || contests.tags.size === 0) return
-    // Two entries of one id may have merged, and then show only one of their tags.
-    for (const tag of story.sharesId ? tags : contests.tags)
-      await cluster.ask(devices[0], peer => join(peer, tag))
-    await settle(1)
-  }
-  await joinContested()
 
   const [first = [], ...others] = await Promise.all(devices.map(each => cluster.ask(each, look)))
   const told = `seed ${seed}\n${log.join('\n')}\n${JSON.stringify(first)}`

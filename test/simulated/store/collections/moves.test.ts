@@ -87,7 +87,12 @@ describe('an offline move', () => {
     'that meets an edit is joined with it by a move from %s to %s, before any repair',
     async (from, to) => {
       const { cluster, ben, onceOnline } = await withBenOffline()
+      const key = ['u:open', '7'] as const
+      const { context, values } = await cluster.ask(ada, peer => peer.get(key))
       await cluster.ask(ben, move('open', 'closed'))
+      await onceOnline()
+      // Nobody refuses the late write of a server, and no client may forward it.
+      await cluster.ask(ada, peer => peer.put(key, context, values[0] ?? ''))
       await cluster.ask(ada, work('open'))
       expect(await onceOnline('open', 'closed')).toEqual([worked, job])
       await cluster.ask(ben, move(from, to))
