@@ -27,6 +27,8 @@ export type Topology = 'a group' | 'a ring' | 'clients'
 export interface World {
   readonly cluster: Cluster
   readonly devices: readonly [PeerId, PeerId, PeerId]
+  /** Only among clients: a user signs in on a new device. */
+  readonly signIn?: () => Promise<PeerId>
 }
 
 export async function worldOf(topology: Topology, seed = 1): Promise<World> {
@@ -38,7 +40,7 @@ export async function worldOf(topology: Topology, seed = 1): Promise<World> {
   if (topology === 'clients') {
     const cluster = await guardedCluster(1, { seed })
     const client = () => cluster.client(own('u'))
-    return { cluster, devices: [await client(), await client(), await client()] }
+    return { cluster, devices: [await client(), await client(), await client()], signIn: client }
   }
   const options = { seed, peers: 0, comesUp: false, replicas: 'all', trace: false } as const
   const cluster = await simulateCluster(options)
@@ -77,7 +79,7 @@ const opening: readonly Act[] = ['link', 'link', 'move']
 export async function playMoves(topology: Topology, seed: number, story: Story): Promise<number> {
   const random = prng(seed)
   const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item
-  const { cluster, devices: atStart } = await worldOf(topology, seed)
+  const { cluster, devices: atStart, signIn } = await worldOf(topology, seed)
   const devices: [PeerId, ...PeerId[]] = [...atStart]
   const sealed = <Inner extends Parameters<typeof encrypted>[0]>(inner: Inner) =>
     seed % 3 === 0 ? encrypted(inner, keys) : inner
@@ -212,12 +214,13 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       )
     )
     log.push(`${devices.indexOf(device)} signs out: ${isOut}`)
-    if (!isOut) return
+    if (!isOut || signIn === undefined) return
     offline.delete(device)
-    devices[devices.indexOf(device)] = await cluster.client(own('u'))
+    devices[devices.indexOf(device)] = await signIn()
   }
   /** In one step of four, a client reloads or signs out. */
-  const interrupt = async (device: PeerId): Promise<void> => {
+  const interrupt = async (device: PeerId, step: number): Promise<void> => {
+    if (signIn === undefined || step < opening.length) return
     const chance = random.below(8)
     // With a codec, an edit that the server had before the move needs its writer's or its mover's device.
     const isNeeded = story.hasCodec === true && device === devices[0]
@@ -246,7 +249,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       )
     // A repair begins a quarter of a second after a read, so the next act may cut into one.
     await cluster.run(pick([100, 255, 270, 3000, 20_000]))
-    if (topology === 'clients' && step >= opening.length) await interrupt(device)
+    await interrupt(device, step)
   }
   cluster.heal()
   await settle(6)
