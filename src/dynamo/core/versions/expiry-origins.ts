@@ -42,28 +42,40 @@ export const noHolder = '00000'
 /** The most markers of a context, which leaves it space for real writes. */
 const markersMax = 4
 
-/** An expiry as a marker has it. The largest time, in the year 2527, also stands for never. */
-export const markedMs = (expiresAtMs?: number): number =>
-  Math.min(expiresAtMs || Infinity, 16 ** 11 - 1)
+/**
+ * The largest time of a marker, in the year 2527, also stands for never. Nearly every edit has that
+ * time, and printing or parsing so large a number is slow, so its digits are a constant too.
+ */
+const neverMs = 0xfff_ffff_ffff
+const neverDigits = 'fffffffffff'
+
+/** An expiry as a marker has it. */
+export const markedMs = (expiresAtMs?: number): number => Math.min(expiresAtMs || neverMs, neverMs)
 
 export const isExpiryMarker = ({ request, dot }: SupersededWrite): boolean =>
   dot.actor === unconfirmedDot.actor && request.startsWith(tag)
 
 /** The ids of the markers in this list that begin with `prefix`. */
-export const markerIds = (writes: readonly SupersededWrite[], prefix: string): string[] =>
-  writes
-    .filter(isExpiryMarker)
-    .flatMap(({ request }) => (request.startsWith(prefix) ? request : []))
+export function markerIds(writes: readonly SupersededWrite[], prefix: string): string[] {
+  const ids: string[] = []
+  for (const write of writes)
+    if (isExpiryMarker(write) && write.request.startsWith(prefix)) ids.push(write.request)
+  return ids
+}
 
 export const originIn = (id: string): string => id.slice(8, 16)
-export const timeIn = (id: string): number => Number.parseInt(id.slice(16, 27), 16)
+export const timeIn = (id: string): number =>
+  id.startsWith(neverDigits, 16) ? neverMs : Number.parseInt(id.slice(16, 27), 16)
+
+const digitsOf = (atMs: number): string =>
+  atMs === neverMs ? neverDigits : atMs.toString(16).padStart(11, '0')
 
 export const markerId = (
   kind: string,
   origin: string,
   atMs: number,
   holder: string = noHolder
-): string => kind + origin + atMs.toString(16).padStart(11, '0') + holder
+): string => kind + origin + digitsOf(atMs) + holder
 
 export const asMarker = (id: string): SupersededWrite => ({
   request: id as RequestId,
@@ -102,12 +114,10 @@ export function afterCuts<Each extends Sibling>(sibling: Each, siblings: readonl
 /** Adds the origins and the cuts of the shown `siblings` to their reader's context. */
 export function withOrigins({ context, writes }: Seen, siblings: readonly Sibling[]): Seen {
   // The origins go first. If one were cut off, a merge of two could pass for an edit of the other.
-  const ids = new Set([
-    ...siblings.flatMap(each =>
-      each.value ? markerId(originTag, originOf(each), markedMs(each.expiresAtMs)) : []
-    ),
-    ...siblings.flatMap(each => markerIds(each.superseded, cutTag))
-  ])
+  const ids = new Set<string>()
+  for (const each of siblings)
+    if (each.value) ids.add(markerId(originTag, originOf(each), markedMs(each.expiresAtMs)))
+  for (const each of siblings) for (const id of markerIds(each.superseded, cutTag)) ids.add(id)
   return { context, writes: withExpiryMarkers(writes, [...ids].slice(0, markersMax).map(asMarker)) }
 }
 

@@ -144,15 +144,17 @@ export function markersOf(
   request: RequestId,
   expiresAtMs: number
 ): readonly SupersededWrite[] {
-  return writes.filter(isExpiryMarker).flatMap(write => {
+  const carried: SupersededWrite[] = []
+  for (const write of writes.filter(isExpiryMarker)) {
     const [marker] = markersIn([write], originTag)
-    if (marker === undefined) return write
-    const holder = fingerprintOf(request).slice(-noHolder.length)
-    const isOwn = marker.holder === unsentHolder || marker.holder === holder
-    return isOwn && marker.atMs === markedMs(expiresAtMs)
-      ? encodeExpiryMarker(originTag, marker.origin, marker.atMs, holder)
-      : []
-  })
+    if (marker === undefined) carried.push(write)
+    else if (marker.atMs === markedMs(expiresAtMs)) {
+      const holder = fingerprintOf(request).slice(-noHolder.length)
+      if (marker.holder === unsentHolder || marker.holder === holder)
+        carried.push(encodeExpiryMarker(originTag, marker.origin, marker.atMs, holder))
+    }
+  }
+  return carried
 }
 
 /** The context of a delete, or of the put after it: the value's origins have ended with it. */
