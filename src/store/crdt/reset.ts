@@ -20,6 +20,7 @@ import {
   JSON_TEXT,
   latest,
   leafOf,
+  MOVES_NODE,
   REGISTER_NODE,
   TIME,
   timeAfter,
@@ -48,6 +49,8 @@ export function asReset(
       node,
       [...old.children].map(([name, oldChild]) => {
         const child = childOf(node, name)
+        // An edit that has missed a move of the entry must still find it (`arrivals.ts`).
+        if (name === MOVES_NODE) return [name, oldChild]
         if (name === REGISTER_NODE) return [name, replacingRegister(child, oldChild)]
         // A new counter cancels the deleted counts by itself (`known-counts.ts`). But a count of 0
         // is not stored, and so makes no new counter.
