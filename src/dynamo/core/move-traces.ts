@@ -31,8 +31,8 @@ export const moveTombstone = {
   /** The entry is the value of a codec, and edits follow it. */
   ofCodec: 3,
   /**
-   * Like `followed` and `closed`, for a move that had missed another write. A server has refused its
-   * tombstone once, and the mover's device has since joined the copies, as far as it may.
+   * For a move of either kind that had missed another write. A server has refused its tombstone
+   * once, and the mover's device has since joined the copies, as far as it may.
    */
   resent: 4,
   resentClosed: 5

@@ -144,8 +144,8 @@ const ofTabs: readonly PlantedBug[] = [
     name: 'put-leaves-a-conflict',
     breaks: 'the value that any put has hidden comes back beside it',
     file: 'store/peer/collections/entry-write.ts',
-    find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, this.#dependencies.change.isPut ? siblings : stale)',
+    find: '[...stale, ...missedMoves]',
+    replace: '[...(this.#dependencies.change.isPut ? siblings : stale), ...missedMoves]',
     check: 'UNDELETED'
   },
   {

@@ -29,8 +29,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'rendered-edit-replaces-copy',
     breaks: 'an edit of rendered rows erases a write that the back end had missed',
     file: 'store/peer/collections/entry-write.ts',
-    find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, [])',
+    find: '[...stale, ...missedMoves]',
+    replace: 'missedMoves',
     foundBy: rendered
   },
   {

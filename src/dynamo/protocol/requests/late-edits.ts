@@ -50,5 +50,9 @@ export function lateWriteVerdict(before: StoredRecord, delta: WholeRecord): Verd
   return { status: 'rejected', reason: isFinal ? movedReasons.final : movedReasons.redirect }
 }
 
-/** The marks of the moves that may be refused. The copies of a codec's value cannot be joined. */
-const firstTries: readonly (number | undefined)[] = [moveTombstone.followed, moveTombstone.closed]
+/** The marks of the moves that may be refused. A tombstone that is sent again has another. */
+const firstTries: readonly (number | undefined)[] = [
+  moveTombstone.followed,
+  moveTombstone.closed,
+  moveTombstone.ofCodec
+]

@@ -310,8 +310,7 @@ class CollectedBatch {
       // With a `base`, the outbox can rebase a rejected write, which keeps only this device's own
       // edits. A moved entry must arrive whole, so its write gets no `base`.
       if (step.isMove) write = { ...write, base: undefined }
-      if (step.spares)
-        write = { ...write, seen: leavingOut(plan.seen, siblings.filter(step.spares)) }
+      if (step.spares) write = { ...write, seen: leavingOut(plan, siblings.filter(step.spares)) }
       if (step === steps.at(-1)) break
       // The next step sees this step's value as the key's only sibling.
       current = value ? [this.dependencies.editor.sibling(value, current, expiresAtMs)] : []

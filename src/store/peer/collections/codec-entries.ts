@@ -11,6 +11,7 @@
  * A union-find over those writes gives the entries. A *site* is a key that was read.
  */
 import { codecMovesIn, type CodecMove } from '../../../dynamo/core/codec-moves.ts'
+import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { latestWritesMin, supersededWritesMax } from '../../../dynamo/core/limits.ts'
 import { codecMoveMissedBy, type EntryPath } from '../../../dynamo/core/move-traces.ts'
 import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
@@ -63,6 +64,29 @@ export class CodecEntries {
 
   /** Returns the copies of each entry. The first copy is the one that is to stay. */
   all(): readonly (readonly Copy[])[] {
+    return [...this.#copiesByEntry().values()]
+  }
+
+  /** The copies of the entry to which this write belongs, in the order of {@link all}. */
+  copiesOf(path: EntryPath, request: string): readonly Copy[] {
+    return this.#copiesByEntry().get(this.#rootOf(nameOf(path, request))) ?? []
+  }
+
+  /** The key to which the writer of this tombstone has last moved its entry. */
+  endOf(source: EntryPath, tombstone: string): EntryPath | undefined {
+    const entry = this.#rootOf(nameOf(source, tombstone))
+    const own = this.#moves
+      .filter(move => writerOf(move.tombstone as RequestId) === writerOf(tombstone as RequestId))
+      .filter(move => this.#rootOf(nameOf(move.from, move.tombstone)) === entry)
+    return own.toSorted((a, b) => a.atMs - b.atMs).at(-1)?.to
+  }
+
+  /** True for the write by which a move, or a repair, has brought a value to this key. */
+  isArrival(path: EntryPath, request: string): boolean {
+    return this.#moves.some(({ to, put }) => put === request && isSamePath(to, path))
+  }
+
+  #copiesByEntry(): ReadonlyMap<string, readonly Copy[]> {
     const copies = this.#sites.flatMap(site => {
       const values = site.siblings.filter(({ value }) => value !== undefined)
       const byEntry = groupedBy(values, each => this.#rootOf(nameOf(site.path, each.requestId)))
@@ -81,7 +105,7 @@ export class CodecEntries {
         (a, b) =>
           a.isLeftBehind - b.isLeftBehind || b.arrivalMs - a.arrivalMs || (a.key < b.key ? -1 : 1)
       )
-    return [...groupedBy(ranked, ({ entry }) => entry).values()]
+    return groupedBy(ranked, ({ entry }) => entry)
   }
 
   /** The hybrid time at which a user has written this value. A move that changes nothing keeps it. */

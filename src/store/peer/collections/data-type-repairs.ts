@@ -41,7 +41,13 @@ import { entryKey } from './collection-reads.ts'
 import { dataTypeFormat, plain } from './formats.ts'
 import { storeFor } from './moved-value.ts'
 import { hasMissed, movesFrom, RepairRights, type KnownMove } from './repair-rights.ts'
-import { unlessRefused, type Repair, type RepairWrite, type Site } from './repair.ts'
+import {
+  joinedExpiryMs,
+  unlessRefused,
+  type Repair,
+  type RepairWrite,
+  type Site
+} from './repair.ts'
 
 type Siblings = readonly SiblingInfo[]
 export type TypedSite = Site<DataTypeCollectionOptions<unknown>>
@@ -99,7 +105,9 @@ export class DataTypeRepairs {
     // A sibling of the stray is `contained` if merging it would not change the home. The other
     // siblings are first merged into the home, as far as they may be forwarded. Only when none is
     // left to forward are the contained ones deleted.
-    const contained = siblings.filter(each => haveSameContent(mergedWith([each]), home.store))
+    const contained = siblings.filter(
+      each => haveSameContent(mergedWith([each]), home.store) && this.keepsExpiry(home, [each])
+    )
     const edits = siblings.filter(
       each => !contained.includes(each) && this.#mayForward(each, site, home)
     )
@@ -204,11 +212,16 @@ export class DataTypeRepairs {
     ]
   }
 
+  /** False if one of these edits has named an expiry that the home still lacks. */
+  keepsExpiry(home: Replica, edits: Siblings): boolean {
+    return joinedExpiryMs(this.#sites, [...home.siblings, ...edits]) === keptExpiryMs(home.siblings)
+  }
+
   /** Encrypts and checks `store`, which has the values of `replaces` and of `brought`. */
   put(site: TypedSite, replaces: Siblings, store: DotStore, brought: Siblings): RepairWrite {
     const { collections, editor } = this.#dependencies
     const { list, options, path } = site
-    const expiresAtMs = keptExpiryMs([...replaces, ...brought])
+    const expiresAtMs = joinedExpiryMs(this.#sites, [...replaces, ...brought])
     const inner = { ...dataTypeFormat(options), write: () => encodeStore(store) }
     const format = collections.formats(list, options, () => inner)(path[1], expiresAtMs || Infinity)
     const value = format.write(replaces, undefined, editor.writer(entryKey(...path), false))

@@ -224,7 +224,7 @@ export class EntryWrite<Value> {
     const missedMoves = hasValue(result.base)
       ? others.filter(each => each.isMove && !isSeen(each))
       : []
-    const seen = leavingOut(leavingOut(plan.seen, stale), missedMoves)
+    const seen = leavingOut(plan, [...stale, ...missedMoves])
     const yieldsTo = this.#yieldsTo(result, siblings)
     const { isStep } = format
     return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep, yieldsTo }

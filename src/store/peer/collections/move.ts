@@ -117,6 +117,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   }
   const arrival: Step = {
     isMove: true,
+    expiryIntent: expiresAtMs === undefined ? undefined : 'named',
     valueAfter: siblings => {
       if (departure === undefined) return 'unchanged'
       arrival.expiresAtMs = expiresAtMs ?? keptExpiryMs([...departure.siblings, ...siblings])

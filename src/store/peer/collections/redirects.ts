@@ -10,18 +10,15 @@
  *
  * `reunion.ts` reads the *sites*, the keys at which the entry may be, and writes what this file
  * plans. A *replica* is the entry's state at one site. The refused write leaves the outbox last, and
- * each step may be repeated, so a tab may close at any point.
+ * each step may be repeated, so a tab may close at any point. This file is for data types, and
+ * `codec-redirects.ts` for codecs.
  */
 import { isMoveTombstone, movedReasons } from '../../../dynamo/core/move-traces.ts'
-import { covers } from '../../../dynamo/core/versions/causal-context.ts'
-import { formatDot } from '../../../dynamo/core/versions/dot.ts'
-import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { byArrival, lineageOf, withMissedMove } from '../../crdt/arrivals.ts'
 import type { MovedWrite, RedirectResult } from '../../sync/outbox/moved-writes.ts'
 import type { BatchDependencies } from './batch.ts'
-import { codecRepairOf, type CodecSite } from './codec-repairs.ts'
 import {
   carried,
   contains,
@@ -35,7 +32,7 @@ import {
   type Replica,
   type TypedSite
 } from './data-type-repairs.ts'
-import { RepairRights, storedOnTheWayTo } from './repair-rights.ts'
+import { RepairRights } from './repair-rights.ts'
 import { unlessRefused, type Repair } from './repair.ts'
 
 export interface Redirect {
@@ -47,14 +44,32 @@ export interface Redirect {
   readonly foundNoHome?: true
 }
 
+/** The plans for the sites of one kind, data types or codecs. */
+export interface Redirects<Site> {
+  /**
+   * Throws if the collection's check does not let this user make the write. The result is
+   * `undefined` while the home vouches for no move from `site`, whose tombstone may yet arrive.
+   */
+  of(site: Site, write: MovedWrite): Redirect | undefined
+  /** The tombstones at `source` whose moves have led to no copy here. */
+  unknownMovesFrom(source: Site, write: MovedWrite): readonly Sibling[]
+  /** True if the addresses lead only along the way of this device's move `id`. */
+  hasOnlyOwnAddresses(source: Site, id: string): boolean
+  /**
+   * Takes back this device's move `id`, which cannot be finished. Its copy becomes a refused edit at
+   * the source. A copy that somebody else has edited last stays.
+   */
+  takeBack(source: Site, id: string): Redirect
+}
+
 export const cannotFollow = { repair: [], result: { reason: movedReasons.final } } as const
-const arrived: Redirect = { repair: [], result: 'arrived' }
-const resend: Redirect = { repair: [], result: 'resend' }
+export const arrived: Redirect = { repair: [], result: 'arrived' }
+export const resend: Redirect = { repair: [], result: 'resend' }
 
 const latestOf = (replicas: readonly Replica[]): Replica | undefined =>
   replicas.toSorted((a, b) => byArrival(a.store, b.store)).at(-1)
 
-export class DataTypeRedirects {
+export class DataTypeRedirects implements Redirects<TypedSite> {
   readonly #sites: readonly TypedSite[]
   readonly #repairs: DataTypeRepairs
   readonly #rights: RepairRights
@@ -65,10 +80,6 @@ export class DataTypeRedirects {
     this.#rights = new RepairRights(dependencies.engineLink)
   }
 
-  /**
-   * Throws if the collection's check does not let this user make the write. The result is
-   * `undefined` while the home vouches for no move from `site`, whose tombstone may yet arrive.
-   */
   of(site: TypedSite, { sibling }: MovedWrite): Redirect | undefined {
     const store = site.format.store?.([sibling])
     if (store !== undefined) return this.#ofEdit({ site, siblings: [sibling], store }, sibling)
@@ -82,13 +93,15 @@ export class DataTypeRedirects {
     const home = latestOf(copies)
     if (home === undefined || home === here) return this.#stay(edit, here)
     const moves = movesTo(home, site)
+    const hasEdit = (copy: Replica): boolean =>
+      contains(copy, edit) && this.#repairs.keepsExpiry(copy, edit.siblings)
     // A later move of this device may have taken the edit along.
-    if (copies.some(each => each !== here && !isRivalOf(edit, each) && contains(each, edit)))
+    if (copies.some(each => each !== here && !isRivalOf(edit, each) && hasEdit(each)))
       return arrived
     // The write is the put of a move of this device, to a key that the entry has left before.
     if (isRivalOf(edit, home)) return this.#stay(edit, here)
     if (!hasRoomFor(home, edit)) return cannotFollow
-    if (contains(home, edit)) return arrived
+    if (hasEdit(home)) return arrived
     if (moves.length === 0) return undefined
     if (!home.site.mayWrite || !this.#rights.isOwnEdit(site, sibling, moves)) return cannotFollow
     const merged = mergedInto(home, site, edit.siblings)
@@ -143,7 +156,6 @@ export class DataTypeRedirects {
     )
   }
 
-  /** True if the addresses lead only along the way of this device's move `id`. */
   hasOnlyOwnAddresses(source: TypedSite, id: string): boolean {
     const own = this.#copyOfMove(id)
     return own !== undefined && this.#sitesOf(own, source).length === this.#sites.length
@@ -155,7 +167,6 @@ export class DataTypeRedirects {
     )
   }
 
-  /** The tombstones at `source` whose moves have led to no replica here. */
   unknownMovesFrom(source: TypedSite): readonly Sibling[] {
     const known = this.#repairs.replicas.flatMap(({ store }) => lineageOf(store).moves)
     return source.stored.filter(each => isMoveTombstone(each) && !known.includes(each.request))
@@ -174,10 +185,6 @@ export class DataTypeRedirects {
     })
   }
 
-  /**
-   * Takes back this device's move `id`, which cannot be finished. Its copy becomes a refused edit at
-   * the source. A copy that somebody else has edited last stays.
-   */
   takeBack(source: TypedSite, id: string): Redirect {
     const own = this.#copyOfMove(id)
     const plan = ({ site, siblings }: Replica): Redirect | undefined => {
@@ -188,41 +195,4 @@ export class DataTypeRedirects {
     }
     return (own && unlessRefused(() => plan(own))) ?? cannotFollow
   }
-}
-
-/** A codec's value becomes a sibling at its home, as a stored late edit does (`codec-repairs.ts`). */
-export function codecRedirectOf(
-  dependencies: BatchDependencies,
-  sites: readonly CodecSite[],
-  site: CodecSite,
-  { sibling, context, isSuperseded }: MovedWrite
-): Redirect {
-  const { value } = sibling
-  if (value === undefined) return resend
-  if (isSuperseded) return arrived
-  const isCurrent = (each: SiblingInfo): boolean => each.value !== undefined && !each.hasMissedMove
-  if (!sites.some(each => each !== site && each.siblings.some(isCurrent))) {
-    const repair = [{ site, replaces: [], value, expiresAtMs: keptExpiryMs([sibling]) }]
-    return { repair, result: 'arrived', foundNoHome: true }
-  }
-  const withOnlyThisEdit = (each: CodecSite): CodecSite => ({
-    ...each,
-    stored: each.siblings.some(isCurrent) ? storedOnTheWayTo(each, sites) : each.stored,
-    siblings: [
-      ...each.siblings.filter(({ hasMissedMove }) => !hasMissedMove),
-      ...(each === site ? [{ ...sibling, hasMissedMove: true } as const] : [])
-    ]
-  })
-  const planned = codecRepairOf(dependencies, sites.map(withOnlyThisEdit))
-  if (planned === undefined) return cannotFollow
-  // The write is not stored, so what goes at its key are the values that it would have superseded.
-  const seenDots = site.stored
-    .filter(({ dot }) => covers(context, dot))
-    .map(({ dot }) => formatDot(dot))
-  const replaces = site.siblings.filter(each => each.value && seenDots.includes(each.dot))
-  const repair = planned.flatMap(write => {
-    if (write.value !== undefined) return [write]
-    return replaces.length === 0 ? [] : [{ ...write, replaces }]
-  })
-  return { repair, result: 'arrived' }
 }

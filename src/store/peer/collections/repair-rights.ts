@@ -21,7 +21,6 @@
 import { writerOf } from '../../../dynamo/core/identifiers.ts'
 import { isMoveTombstone, moveMissedBy } from '../../../dynamo/core/move-traces.ts'
 import { covers } from '../../../dynamo/core/versions/causal-context.ts'
-import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { isRewriteMarker } from '../../../dynamo/core/versions/rewrites.ts'
@@ -29,7 +28,7 @@ import { isSeries } from '../../../dynamo/core/versions/series.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import type { EngineLink } from '../service/engine-link.ts'
-import type { Site } from './repair.ts'
+import { storedAs, type Site } from './repair.ts'
 
 /** What a key still knows of a move away from it. */
 export interface KnownMove {
@@ -51,31 +50,30 @@ export function movesFrom({ stored }: Site<object>, ids: readonly string[]): rea
 
 /**
  * The moves away from `site` that may have led to `home`. A codec's value cannot name its moves, so
- * these are the moves of the devices that have written the home. Only request ids say so, and a
+ * these are the moves of the devices that have written the home, or a key on the way there: if Cem
+ * has moved Ada's note on, the key in between vouches for her move. Only request ids say so, and a
  * writer of the source can forge them (`docs/design/threat-model.md`).
  */
-function codecMovesFrom(site: Site<object>, home: Site<object>): readonly KnownMove[] {
-  const writers = new Set(home.stored.flatMap(writesOf).map(({ request }) => writerOf(request)))
-  const ids = site.stored.filter(isMoveTombstone).map(({ request }) => request)
-  return movesFrom(
-    site,
-    ids.filter(id => writers.has(writerOf(id)))
-  )
-}
-
-/**
- * The siblings of `home`, and of the keys from which a codec's value has moved there. If Cem has moved
- * Ada's note on, the key in between vouches for her move.
- */
-export function storedOnTheWayTo(
+export function codecMovesTo(
   home: Site<object>,
+  site: Site<object>,
   sites: readonly Site<object>[]
-): readonly Sibling[] {
+): readonly KnownMove[] {
+  const movesBetween = (from: Site<object>, to: Iterable<Site<object>>): readonly KnownMove[] => {
+    const writes = [...to].flatMap(({ stored }) => stored.flatMap(writesOf))
+    const writers = new Set(writes.map(({ request }) => writerOf(request)))
+    const ids = from.stored.filter(isMoveTombstone).map(({ request }) => request)
+    return movesFrom(
+      from,
+      ids.filter(id => writers.has(writerOf(id)))
+    )
+  }
   // The loop also visits the sites that it adds.
   const way = new Set([home])
   for (const later of way)
-    for (const site of sites) if (codecMovesFrom(site, later).length > 0) way.add(site)
-  return [...way].flatMap(({ stored }) => stored)
+    for (const each of sites)
+      if (each.path !== site.path && movesBetween(each, [later]).length > 0) way.add(each)
+  return movesBetween(site, way)
 }
 
 /** True if `edit` and the tombstone of one of these moves have superseded a common write. */
@@ -109,13 +107,23 @@ export class RepairRights {
     return ownDots.includes(dot) || moved.some(({ sibling }) => sibling.dot === dot)
   }
 
-  /** True if this device has made `edit`, and the key names no other writer before it. */
-  isOnlyWriter(site: Site<object>, edit: SiblingInfo): boolean {
+  /**
+   * True if this device has made `edit`, and the key names no other writer before it. `isArrival`
+   * tells the put of a move, before which the key's past does not count.
+   */
+  isOnlyWriter(
+    site: Site<object>,
+    edit: SiblingInfo,
+    isArrival?: (request: string) => boolean
+  ): boolean {
     if (this.areUnlimited) return true
     const stored = storedAs(site, edit)
     const isOfThisDevice = ({ request }: SupersededWrite): boolean =>
       writerOf(request) === this.#engineLink.replicaId
-    return stored !== undefined && this.isOwn(site, edit) && writesOf(stored).every(isOfThisDevice)
+    if (stored === undefined || !this.isOwn(site, edit)) return false
+    const writes = writesOf(stored)
+    const arrival = writes.findIndex(({ request }) => isArrival?.(request))
+    return writes.slice(0, arrival < 0 ? undefined : arrival + 1).every(isOfThisDevice)
   }
 
   /**
@@ -148,8 +156,13 @@ export class RepairRights {
    * and Ben can forge an address. So another writer's edit follows only a move of this device, along
    * the addresses that it has written itself.
    */
-  mayForwardValue(site: Site<object>, edit: SiblingInfo, home: Site<object>): boolean {
-    if (this.isOwnEdit(site, edit, codecMovesFrom(site, home))) return true
+  mayForwardValue(
+    site: Site<object>,
+    edit: SiblingInfo,
+    home: Site<object>,
+    sites: readonly Site<object>[]
+  ): boolean {
+    if (this.isOwnEdit(site, edit, codecMovesTo(home, site, sites))) return true
     const own = site.siblings.filter(each => each.isMove && this.isOwn(site, each))
     const moves = movesFrom(
       site,
@@ -196,8 +209,4 @@ function writesOf(sibling: Sibling): readonly SupersededWrite[] {
     !isProvisional(each.dot) ||
     (!isAboutExpiry(each) && !isSeries(each.request) && !isRewriteMarker(each.request))
   return [sibling, ...sibling.superseded.filter(isWrite)]
-}
-
-function storedAs({ stored, moved }: Site<object>, { dot }: SiblingInfo): Sibling | undefined {
-  return [...stored, ...moved.map(each => each.stored)].find(each => formatDot(each.dot) === dot)
 }

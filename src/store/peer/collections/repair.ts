@@ -7,6 +7,9 @@
  * the write that is planned. `repair-rights.ts` says which repairs a device may make.
  */
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
+import { afterCuts } from '../../../dynamo/core/versions/expiry-origins.ts'
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { MovedWrite } from '../../sync/outbox/moved-writes.ts'
@@ -62,4 +65,33 @@ export function unlessRefused<Result>(plan: () => Result): Result | undefined {
   } catch {
     return undefined
   }
+}
+
+/** A sibling of this site, or a refused write of it, with the writes that it has superseded. */
+export function storedAs(
+  { stored, moved }: Site<object>,
+  { dot, requestId }: SiblingInfo
+): Sibling | undefined {
+  return [...stored, ...moved.map(each => each.stored)].find(
+    each => each.request === requestId && formatDot(each.dot) === dot
+  )
+}
+
+/**
+ * The expiry of a write that joins these siblings of several `sites`, or 0 for never. It is the one
+ * that they would have at one key. So the expiry that Ada has named in her move stands beside Ben's
+ * edit, unless he has named a later one.
+ */
+export function joinedExpiryMs(
+  sites: readonly Site<object>[],
+  siblings: readonly SiblingInfo[]
+): number {
+  const stored = siblings.map(each => sites.map(site => storedAs(site, each)).find(Boolean))
+  const known = stored.filter(each => each !== undefined)
+  return keptExpiryMs(
+    siblings.map(({ value, expiresAt }, at) => ({
+      value,
+      expiresAt: stored[at] ? afterCuts(stored[at], known).expiresAtMs : expiresAt
+    }))
+  )
 }

@@ -5,7 +5,7 @@
  * A move leaves a *forwarding address*, a stored note of where the entry has gone. This file reads
  * all keys that those addresses lead to, makes one repair, and begins again, until no repair is
  * left. `data-type-repairs.ts` and `codec-repairs.ts` plan the repairs. Before those come the
- * redirects of this device's own writes, which `redirects.ts` plans.
+ * redirects of this device's own writes, which `redirects.ts` and `codec-redirects.ts` plan.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { storedRequest } from '../../../dynamo/core/request-names.ts'
@@ -26,12 +26,13 @@ import type { MovedWrite, RedirectResult } from '../../sync/outbox/moved-writes.
 import type { BatchKey } from '../../sync/requests/batch.ts'
 import { hasValue } from '../mirror/edits.ts'
 import { openBatches, type BatchDependencies, type Step } from './batch.ts'
-import { codecRepairOf, type CodecSite } from './codec-repairs.ts'
+import { CodecRedirects } from './codec-redirects.ts'
+import { CodecRepairs, type CodecSite } from './codec-repairs.ts'
 import { entryKey } from './collection-reads.ts'
 import type { Definition } from './collection.ts'
 import { DataTypeRepairs, sourcesOf, type TypedSite } from './data-type-repairs.ts'
 import { codecFormat, dataTypeFormat, isAtOwners } from './formats.ts'
-import { cannotFollow, codecRedirectOf, DataTypeRedirects, type Redirect } from './redirects.ts'
+import { cannotFollow, DataTypeRedirects, type Redirect, type Redirects } from './redirects.ts'
 import type { Repair, RepairWrite } from './repair.ts'
 import type { Outcome } from './strays.ts'
 
@@ -88,7 +89,7 @@ export class Reunion {
         if (await this.#redirect(sites)) continue
         const repair =
           new DataTypeRepairs(dependencies, sites.ofDataTypes).next() ??
-          codecRepairOf(dependencies, sites.ofCodecs)
+          new CodecRepairs(dependencies, sites.ofCodecs).next()
         if (repair === undefined && this.#postponed.size > 0) return 'unknown'
         if (repair === undefined) return repairs === 0 ? 'nothing' : 'reunited'
         await this.#write(repair)
@@ -152,21 +153,21 @@ export class Reunion {
 
   /** `undefined` if the home is not known yet, as in a collection that this tab has not opened. */
   #plan(sites: Sites, site: TypedSite | CodecSite, write: MovedWrite): Redirect | undefined {
-    const typed = sites.ofDataTypes.find(each => each === site)
-    const redirects = new DataTypeRedirects(this.#dependencies, sites.ofDataTypes)
-    const redirect = typed
-      ? redirects.of(typed, write)
-      : codecRedirectOf(this.#dependencies, sites.ofCodecs, site as CodecSite, write)
+    const redirects: Redirects<typeof site> =
+      'of' in site.options
+        ? new DataTypeRedirects(this.#dependencies, sites.ofDataTypes)
+        : new CodecRedirects(this.#dependencies, sites.ofCodecs)
+    const redirect = redirects.of(site, write)
     if (!redirect?.foundNoHome) return redirect
     // The entry may be where this user cannot look.
-    if (typed && write.sibling.isMove) {
-      const unknown = redirects.unknownMovesFrom(typed)
+    if (write.sibling.isMove) {
+      const unknown = redirects.unknownMovesFrom(site, write)
       if (unknown.length === 0) return redirect
       if (sites.gap === 'not opened') return undefined
       // A closed move that has left no address has taken the entry to another team.
       const id = write.sibling.requestId
-      const hasLeftTeam = unknown.some(isClosedMove) && redirects.hasOnlyOwnAddresses(typed, id)
-      return sites.gap || hasLeftTeam ? redirects.takeBack(typed, id) : redirect
+      const hasLeftTeam = unknown.some(isClosedMove) && redirects.hasOnlyOwnAddresses(site, id)
+      return sites.gap || hasLeftTeam ? redirects.takeBack(site, id) : redirect
     }
     if (sites.gap === 'not opened') return undefined
     const hasAddress = sites.ofDataTypes.length + sites.ofCodecs.length > 1
@@ -255,7 +256,7 @@ export class Reunion {
     const site = { path, list, siblings, stored, ownDots, moved, format, mayWrite }
     if (!('of' in options)) {
       const isLeftBehind = ownDots.length > 0 && siblings.some(each => each.hasMissedMove)
-      const ownRoute = isLeftBehind ? await this.#ownRouteFrom(path) : []
+      const ownRoute = isLeftBehind || moved.length > 0 ? await this.#ownRouteFrom(path) : []
       sites.ofCodecs.push({ ...site, options, address, ownRoute })
       return []
     }

@@ -41,6 +41,7 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import { siblingInfos } from '../../sync/requests/read-results.ts'
+import type { WritePlan } from '../../sync/requests/update.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import type { RangeState } from '../../sync/watch/patches.ts'
 import { noContext } from './edits.ts'
@@ -76,12 +77,17 @@ export function renderedAmong(siblings: readonly SiblingInfo[]): readonly Supers
 }
 
 /** Takes these siblings out of what a write has seen, so that the write does not supersede them. */
-export function leavingOut(seen: Seen, siblings: readonly SiblingInfo[]): Seen {
+export function leavingOut(
+  { seen, hidden = [] }: WritePlan,
+  siblings: readonly SiblingInfo[]
+): Seen {
   if (siblings.length === 0) return seen
+  const isSpared = ({ request }: SupersededWrite): boolean =>
+    siblings.some(each => each.requestId === request)
   const dots = siblings.map(({ dot }) => parseDot(dot))
   return {
-    context: withoutDots(seen.context, dots),
-    writes: seen.writes.filter(({ request }) => siblings.every(each => each.requestId !== request))
+    context: withoutDots(seen.context, [...dots, ...hidden.filter(isSpared).map(({ dot }) => dot)]),
+    writes: seen.writes.filter(each => !isSpared(each))
   }
 }
 

@@ -35,13 +35,20 @@ import type { CallRecord } from '../outbox/taken-calls.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../support/wait.ts'
-import { addressValue, tracesOf, type MoveRoute, type MoveWrites } from './departures.ts'
+import {
+  addressValue,
+  tracesOf,
+  withOriginsOf,
+  type MoveRoute,
+  type MoveWrites
+} from './departures.ts'
 import type { WaitPolicy } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
 import { readResult, resultOf, seenForPut, seenIn, serversMs } from './sealed-results.ts'
 import {
   baseOf,
+  hiddenIn,
   madeToFailedEdit,
   plannedAsWrite,
   withRewriteMarkers,
@@ -179,6 +186,8 @@ export class Batches {
       laterCalls.map(({ overwritten }) => overwritten && toMapKey(overwritten))
     )
     const moves: { key: Uint8Array; round: UpdateRound; source: Omit<MoveWrites, 'put'> }[] = []
+    /** What each move has read at its source, by the key of its destination, which comes later. */
+    const sources = new Map<string, Seen>()
     const slice = new TimeSlice(run.clock)
     // The reads below wait for the owners while the batch holds all its locks. Another write may
     // *hurry* the read of its key, which then stops waiting. That write gets the lock only when all
@@ -229,11 +238,12 @@ export class Batches {
           if (planned === undefined) continue
           const isLeftOut = leftOut.size > 0 && leftOut.has(toMapKey(key))
           if (isLeftOut) continue
-          const [write, route, address] = [
-            this.#writeOf(key, withRewriteMarkers(planned, rounds[index]?.plan, readings[index])),
-            routes[index],
-            addresses[index]
-          ]
+          const marked = withRewriteMarkers(planned, rounds[index]?.plan, readings[index])
+          const moved = sources.size > 0 ? sources.get(toMapKey(key)) : undefined
+          const write = this.#writeOf(key, withOriginsOf(moved, marked))
+          const [route, address] = [routes[index], addresses[index]]
+          const destination = route && keyAt(route.to)
+          if (destination) sources.set(toMapKey(destination), planned.seen)
           made.writes.push({ ...write, expiresAtMs: traces[index]?.tombstone ?? write.expiresAtMs })
           if (route === undefined || address === undefined) continue
           const round = this.#roundFor(address, readings[page.length + index], request)
@@ -266,6 +276,7 @@ export class Batches {
       siblings,
       plan: {
         seen,
+        hidden: reading && hiddenIn(reading.record, siblings),
         requestId: this.#writes.nextRequest(),
         expiresAtMs: keptExpiryMs(siblings),
         base: reading && baseOf(run, siblings)

@@ -24,10 +24,18 @@ import {
 import { counterOf, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
 import {
   maximalSiblings,
+  type Seen,
   type Sibling,
   type SupersededWrite,
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
+import {
+  asMarker,
+  isExpiryMarker,
+  withExpiryMarkers
+} from '../../../dynamo/core/versions/expiry-origins.ts'
+import { isUnreadPut } from '../../../dynamo/core/versions/put-expiry.ts'
+import type { PlannedWrite } from './update.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { codecMovesIn } from '../../../dynamo/core/codec-moves.ts'
 import { requestOf } from '../../../dynamo/core/identifiers.ts'
@@ -134,6 +142,20 @@ export function addressValue(
 }
 
 /**
+ * Gives the put of a move the origins of the source's expiry, as if it were an edit of the source
+ * (`dynamo/core/versions/expiry-origins.ts`). A repair can then tell whether Ben's late edit has
+ * only kept an expiry that Ada has replaced since, or has named one of its own.
+ */
+export function withOriginsOf(source: Seen | undefined, put: PlannedWrite): PlannedWrite {
+  // The origin of an unsent creation is never stored.
+  if (source === undefined || isUnreadPut(source)) return put
+  const { context, writes } = put.seen
+  const ids = [...writes, ...source.writes].filter(isExpiryMarker).map(({ request }) => request)
+  const markers = [...new Set(ids)].map(asMarker)
+  return { ...put, seen: { context, writes: withExpiryMarkers(writes, markers) } }
+}
+
+/**
  * Call this with each record that is read. It tells the tabs of a write that is concurrent with the
  * move of a codec's value, so that they look for a second copy (`peer/collections/strays.ts`). They
  * cannot see that themselves. If Ada and Ben have both moved an entry, its source has only their two
@@ -186,9 +208,11 @@ const writesBesideTombstoneMax = 32
 export function withoutMissedMove(record: WholeRecord): WholeRecord {
   const { context, siblings } = record
   if (siblings.length < 2) return record
-  const kept = siblings
+  const missed = siblings
     .flatMap(each => codecMoveMissedBy(each, siblings) ?? [])
     .filter(({ dot }) => counterOf(context, dot.actor) - dot.counter < writesBesideTombstoneMax)
+  // A retried tombstone may be stored under two dots.
+  const kept = siblings.filter(each => missed.some(({ request }) => request === each.request))
   if (kept.length === 0) return record
   const dots = kept.map(({ dot }) => dot)
   return {

@@ -39,6 +39,7 @@ import {
   maximalSiblings,
   nothingSeen,
   type Seen,
+  type SupersededWrite,
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { rewriteMarkers, type YieldsTo } from '../../../dynamo/core/versions/rewrites.ts'
@@ -50,6 +51,7 @@ import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { withUndotted } from '../outbox/provisional.ts'
 import { CallerGone } from '../../engine/runtime/caller-gone.ts'
+import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { withoutMissedMove } from './departures.ts'
 import type { EditBasis, ShownDraft, WaitPolicy } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
@@ -71,8 +73,13 @@ import { isRepetition, type WriteDependencies, type Writes } from './write.ts'
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
 /** All of an update's write but its value. */
-interface WritePlan extends Provenance {
+export interface WritePlan extends Provenance {
   readonly seen: Seen
+  /**
+   * The stored siblings that callers do not see. A retried write may be stored under two dots, and
+   * a write that is to spare it must cover neither.
+   */
+  readonly hidden?: readonly SupersededWrite[] | undefined
   readonly requestId: RequestId
   readonly expiresAtMs: number
 }
@@ -344,6 +351,7 @@ export class Updates {
   ): WritePlan {
     return {
       seen: seenIn(this.#run, record, seenRendered(rendered)),
+      hidden: hiddenIn(record, siblings),
       requestId: requestId ?? this.#writes.nextRequest(),
       expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings),
       base: baseOf(this.#run, siblings)
@@ -513,9 +521,10 @@ export class Updates {
   ): PlannedWrite {
     const isSeen = (other: Uint8Array): boolean =>
       base.some(seen => seen !== undefined && equalBytes(seen, other))
-    const unseen = maximalSiblings(record).filter(
-      sibling => sibling.value !== undefined && !isSeen(sibling.value)
+    const unseenRequests = maximalSiblings(record).flatMap(({ value, request }) =>
+      value !== undefined && !isSeen(value) ? request : []
     )
+    const unseen = record.siblings.filter(({ request }) => unseenRequests.includes(request))
     const dots = unseen.map(({ dot }) => dot)
     const siblings = record.siblings.filter(sibling => !unseen.includes(sibling))
     return {
@@ -647,4 +656,12 @@ export function madeToFailedEdit(): StoreError {
     'This edit was made on top of an earlier one, which has just failed. ' +
       'Nothing was written; try again.'
   )
+}
+
+/** The siblings of `record` that are not `shown` ({@link WritePlan.hidden}). */
+export function hiddenIn(record: WholeRecord, shown: readonly SiblingInfo[]): WritePlan['hidden'] {
+  if (record.siblings.length === shown.length) return undefined
+  return record.siblings
+    .filter(each => shown.every(({ dot }) => dot !== formatDot(each.dot)))
+    .map(({ request, dot }) => ({ request, dot }))
 }

@@ -1,7 +1,9 @@
-/** Without access rules, a codec's value that two devices have moved ends in one list. */
+/** A codec's value that two devices have moved ends in one list. */
 import { describe, expect, test } from 'vitest'
 import { supersededWritesMax } from '../../../../src/dynamo/core/limits.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { encrypted, json, moveEntry, type Peer } from '../../../../src/entry/public.ts'
+import { guardedCluster, own } from '../../authority.ts'
 import { worldOf } from './move-histories.ts'
 
 const lists = ['new', 'March', 'paid'] as const
@@ -134,4 +136,105 @@ describe.each([
     const { afterLook } = await apart(ofAda, [move('new', 'paid')])
     expect(await afterLook()).toEqual([['Taxi'], [], ['Dinner']])
   })
+})
+
+describe.each(['last-write-wins', joined] as const)('under access rules (%#)', merge => {
+  const notes = (peer: Peer, list: List) =>
+    peer.collection('u', { codec: json<string>(), merge }).in('firm').in(list)
+  const move = (from: List, to: List) => (peer: Peer) =>
+    moveEntry(notes(peer, from), '7', { to: notes(peer, to) })
+  const write = (list: List, note: string) => (peer: Peer) =>
+    notes(peer, list).update('7', () => note)
+
+  /** The server gets the acts of Ada, then those of Cem, and last those of Ben. */
+  async function inTurn(acts: readonly (readonly Act[])[], mayBenWriteMarch = true) {
+    const cluster = await guardedCluster(1)
+    const grants = lists
+      .flatMap(list => own(`u:firm:${list}`).grants ?? [])
+      .map((grant, at) => ({ ...grant, write: mayBenWriteMarch || lists[at] !== 'March' }))
+    const [ada, cem] = [await cluster.client(own('u')), await cluster.client(own('u'))]
+    const ben = await cluster.client(mayBenWriteMarch ? own('u') : { grants })
+    const read = (peer: Peer) => Promise.all(lists.map(list => notes(peer, list).get('7')))
+    await cluster.ask(ada, write('new', 'Dinner'))
+    for (const each of [ada, cem, ben]) await cluster.ask(each, read)
+    for (const each of [ada, cem, ben]) cluster.network.isolate(each)
+    await cluster.run(30_000)
+    const play = async (who: PeerId, ofWho: readonly Act[] = []): Promise<void> => {
+      for (const act of ofWho) await cluster.ask(who, act)
+      cluster.network.reconnect(who)
+      // A device is gone as soon as it has nothing left to send.
+      await cluster.ask(who, peer => peer.sent().catch(() => undefined))
+      if (who !== ben || mayBenWriteMarch) await cluster.ask(who, peer => peer.forget())
+    }
+    for (const [at, who] of [ada, cem, ben].entries()) await play(who, acts[at])
+    await cluster.run(10_000)
+    const found = await cluster.ask(await cluster.client(own('u')), read)
+    const outboxOfBen = () => cluster.ask(ben, peer => peer.outbox())
+    const stored = found.map(({ values }) => values.toSorted())
+    return { stored, shown: found.map(({ value }) => value), outboxOfBen }
+  }
+
+  test('of two moves to different lists, the first at the server counts', async () => {
+    const { stored } = await inTurn([[move('new', 'March')], [], [move('new', 'paid')]])
+    expect(stored).toEqual([[], ['Dinner'], []])
+  })
+
+  test("the second mover's edit becomes a sibling", async () => {
+    const ofBen = [write('new', 'Lunch'), move('new', 'paid'), write('paid', 'Supper')]
+    const { stored } = await inTurn([[move('new', 'March')], [], ofBen])
+    expect(stored).toEqual([[], ['Dinner', 'Supper'], []])
+  })
+
+  test("the second mover's untouched copy does not win over an edit", async () => {
+    const ofAda = [write('new', 'Lunch'), move('new', 'March')]
+    const { shown } = await inTurn([ofAda, [], [move('new', 'paid')]])
+    expect(shown).toEqual([undefined, merge === joined ? 'Dinner | Lunch' : 'Lunch', undefined])
+  })
+
+  test('a move takes along the edits that the server had first', async () => {
+    const edits = [[write('new', 'Lunch')], [write('new', 'Supper')]]
+    const { stored } = await inTurn([...edits, [move('new', 'paid')]])
+    const kept = merge === joined ? ['Dinner', 'Lunch', 'Supper'] : ['Dinner', 'Supper']
+    expect(stored).toEqual([[], [], kept])
+  })
+
+  test('an edit follows past another entry of its id', async () => {
+    const ofAda = [move('new', 'March'), move('March', 'paid'), write('March', 'Taxi')]
+    const { stored } = await inTurn([ofAda, [], [write('new', 'Lunch')]])
+    expect(stored).toEqual([[], ['Taxi'], ['Dinner', 'Lunch']])
+  })
+
+  test('a second mover who may not write the first list gets his value back', async () => {
+    const ofBen = [move('new', 'paid'), write('paid', 'Caviar')]
+    const { stored, outboxOfBen } = await inTurn([[move('new', 'March')], [], ofBen], false)
+    expect(stored).toEqual([[], ['Dinner'], []])
+    const values = [json().encode('Caviar')]
+    expect(await outboxOfBen()).toMatchObject([{ state: 'refused', values }])
+  })
+})
+
+test('a repair spares a write that two peers have stored, each under its own dot', async () => {
+  const { cluster, devices } = await worldOf('a group')
+  const [ada, ben, cem] = devices
+  const notes = (peer: Peer, list: List) =>
+    peer.collection('u', { codec: json<string>(), merge: joined }).in(list)
+  const look = (peer: Peer) =>
+    Promise.all(lists.map(async list => (await notes(peer, list).get('7')).values.toSorted()))
+  await cluster.ask(ada, peer => notes(peer, 'new').put('7', null, 'Dinner'))
+  await cluster.run(20_000)
+  cluster.network.isolate(ben)
+  await cluster.ask(ada, peer => moveEntry(notes(peer, 'new'), '7', { to: notes(peer, 'paid') }))
+  await cluster.run(30_000)
+  cluster.network.isolate(cem)
+  await cluster.run(30_000)
+  await cluster.ask(ben, peer => notes(peer, 'new').update('7', () => 'Lunch'))
+  for (const each of [ada, cem])
+    await cluster.ask(each, peer =>
+      notes(peer, 'paid').update('7', () => 'Supper', { requestId: '1'.repeat(32) })
+    )
+  cluster.heal()
+  await cluster.run(60_000)
+  await cluster.ask(ben, look)
+  await cluster.run(30_000)
+  expect(await cluster.ask(ada, look)).toEqual([[], [], ['Lunch', 'Supper']])
 })

@@ -7,6 +7,7 @@ const edits: readonly Act[] = ['note', 'count', 'count', 'move', 'move', 'move',
 const stories: Record<string, Story> = {
   'edits and moves, through crashes': { acts: [...edits, 'crash'] },
   'beside puts, deletes and undos': { acts: [...edits, ...edits, 'put', 'put', 'undo', 'delete'] },
+  'beside resets': { acts: [...edits, 'note', 'reset', 'reset'] },
   'onto taken ids': { acts: edits, sharesId: true },
   'through an archive that lacks a field, with wrong clocks': {
     acts: [...edits, 'note', 'clock'],
@@ -21,11 +22,24 @@ const stories: Record<string, Story> = {
 /** Every third seed encrypts. */
 const seeds = Array.from({ length: isLong ? 60 : 3 }, (_, index) => index + 1)
 
-describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
+const topologies = ['a group', 'a ring', 'clients', 'clients of three servers'] as const
+
+describe.each(topologies)('in %s', topology => {
   describe.each(Object.entries(stories))('%s', (_title, story) => {
     test.each(seeds)('seed %i', async seed => {
       expect(await playMoves(topology, seed, story)).toBeGreaterThan(0)
     })
+  })
+})
+
+describe.each(['clients', 'clients of three servers'] as const)('in %s', topology => {
+  test.each(seeds)("rival movers of a codec's value lose no note, seed %i", async seed => {
+    const story = {
+      acts: ['note', 'move', 'move', 'link'],
+      hasCodec: true,
+      hasRivals: true
+    } as const
+    expect(await playMoves(topology, seed, story)).toBeGreaterThan(0)
   })
 })
 

@@ -22,7 +22,7 @@ import { simulateCluster, type Cluster } from '../../../../src/simulation/cluste
 import { addTab, clusterOf } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'
 
-export type Topology = 'a group' | 'a ring' | 'clients'
+export type Topology = 'a group' | 'a ring' | 'clients' | 'clients of three servers'
 
 export interface World {
   readonly cluster: Cluster
@@ -37,8 +37,8 @@ export async function worldOf(topology: Topology, seed = 1): Promise<World> {
     const tab = () => addTab(cluster, 1)
     return { cluster, devices: [await tab(), await tab(), await tab()] }
   }
-  if (topology === 'clients') {
-    const cluster = await guardedCluster(1, { seed })
+  if (topology !== 'a group') {
+    const cluster = await guardedCluster(topology === 'clients' ? 1 : 3, { seed })
     const client = () => cluster.client(own('u'))
     return { cluster, devices: [await client(), await client(), await client()], signIn: client }
   }
@@ -60,7 +60,17 @@ const lists = ['a', 'b', 'c'] as const
 const dayMs = 24 * 3_600_000
 const tags = ['x', 'y'] as const
 
-export type Act = 'note' | 'put' | 'count' | 'move' | 'undo' | 'delete' | 'link' | 'crash' | 'clock'
+export type Act =
+  | 'note'
+  | 'put'
+  | 'count'
+  | 'move'
+  | 'undo'
+  | 'reset'
+  | 'delete'
+  | 'link'
+  | 'crash'
+  | 'clock'
 
 export interface Story {
   readonly acts: readonly Act[]
@@ -68,8 +78,13 @@ export interface Story {
   readonly sharesId?: true
   /** The list "c" is in another collection, whose type lacks the hours. */
   readonly hasArchive?: true
-  /** The entries are JSON. Under access rules two moves would double one, so only one device moves. */
+  /** The entries are JSON. */
   readonly hasCodec?: true
+  /**
+   * Under access rules, several movers may leave a codec's entry twice. So only one device moves,
+   * unless this is set. The history then checks only that no note is lost.
+   */
+  readonly hasRivals?: true
 }
 
 /** Each history begins with a move while somebody may be offline. */
@@ -83,7 +98,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const devices: [PeerId, ...PeerId[]] = [...atStart]
   const sealed = <Inner extends Parameters<typeof encrypted>[0]>(inner: Inner) =>
     seed % 3 === 0 ? encrypted(inner, keys) : inner
-  const hasOneMover = story.hasCodec === true && topology === 'clients'
+  const hasOneMover = story.hasCodec === true && signIn !== undefined && !story.hasRivals
   const isArchive = (name: string): boolean => story.hasArchive === true && name === 'c'
   /** The notes that the codec's merge got last. A write may get more of them than a look before it. */
   let merged: readonly string[] = []
@@ -134,6 +149,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   /** The notes that nobody has seen and then replaced or deleted. */
   const owed = new Set<string>()
   const deleted = new Set<string>()
+  const reset = new Set<string>()
   const hours = new Map<string, number>(tags.map(tag => [tag, 1]))
   let moves = 0
   for (const [at, tag] of tags.entries())
@@ -193,6 +209,14 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       if (written === undefined) return
       for (const each of replaced) owed.delete(each)
       owed.add(note)
+    } else if (act === 'reset') {
+      await peer.batch(batch => {
+        batch.delete(from, id)
+        batch.put(from, id, { tag, note, hours: 1 })
+      })
+      reset.add(tag)
+      for (const each of notes) owed.delete(each)
+      owed.add(note)
     } else {
       await from.delete(id)
       if (act === 'undo') return void (await from.put(id, value))
@@ -222,9 +246,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const interrupt = async (device: PeerId, step: number): Promise<void> => {
     if (signIn === undefined || step < opening.length) return
     const chance = random.below(8)
-    // With a codec, an edit that the server had before the move needs its writer's or its mover's device.
-    const isNeeded = story.hasCodec === true && device === devices[0]
-    if (chance === 0 && !isNeeded) await signOut(device)
+    if (chance === 0) await signOut(device)
     if (chance !== 1) return
     log.push(`${devices.indexOf(device)} reloads`)
     await cluster.restart(device)
@@ -260,23 +282,25 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const shownNotes = first.flatMap(({ notes }) => notes)
   const handedBack = await Promise.all(devices.map(each => cluster.ask(each, refusedNotes)))
   // A server refuses only edits beside a move to the archive.
-  if (!story.hasArchive) expect(handedBack.flat(), told).toEqual([])
+  if (!story.hasArchive && !story.hasRivals) expect(handedBack.flat(), told).toEqual([])
   expect(
     [...owed].filter(note => ![...shownNotes, ...handedBack.flat()].includes(note)),
     told
   ).toEqual([])
   const sum = (counts: Iterable<number>) => [...counts].reduce((all, each) => all + each, 0)
+  const checkCopies = (tag: string): void => {
+    const counts = first.filter(({ value }) => value.tag === tag).map(({ value }) => value.hours)
+    if (story.hasRivals) expect(counts, told).not.toEqual([])
+    else if (deleted.has(tag)) expect(counts.length, told).toBeLessThan(2)
+    // The archive keeps no hours, a codec's merge adds none up, and a reset drops them.
+    else if (story.hasArchive ?? story.hasCodec ?? reset.has(tag))
+      expect(counts, told).toHaveLength(1)
+    else expect(counts, told).toEqual([hours.get(tag)])
+  }
   // An edit that is made before a repair merges two entries of one id, and then only the sum holds.
   if (story.sharesId)
     expect(sum(first.map(({ value }) => value.hours)), told).toBe(sum(hours.values()))
-  else
-    for (const tag of tags) {
-      const counts = first.filter(({ value }) => value.tag === tag).map(({ value }) => value.hours)
-      if (deleted.has(tag)) expect(counts.length, told).toBeLessThan(2)
-      // The archive keeps no hours, and a codec's merge adds none up.
-      else if (story.hasArchive ?? story.hasCodec) expect(counts, told).toHaveLength(1)
-      else expect(counts, told).toEqual([hours.get(tag)])
-    }
+  else tags.forEach(checkCopies)
   return moves
 }
 

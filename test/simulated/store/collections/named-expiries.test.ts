@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
-import { json, record, text, type Peer } from '../../../../src/entry/public.ts'
+import { json, moveEntry, record, text, type Peer } from '../../../../src/entry/public.ts'
 import { sample } from '../../../setup/sample.ts'
 import { worldOf, type Topology } from './move-histories.ts'
 
@@ -217,5 +217,43 @@ describe('Ben puts a booking offline, without having read the code that Ada has 
     await runTo(second(70))
     expect(await shown('door')).toEqual({ note: 'code' })
     expect(refused).toEqual([])
+  })
+})
+
+describe.each(['a group', 'clients'] as const)('in %s, beside a move', topology => {
+  test.each(['records', 'values'] as const)('an expiry of %s holds as at one key', async kind => {
+    const { cluster, devices, setOnline, shown, second } = await scene(topology)
+    const [ada, ben] = devices
+    const [update] = updates[kind] as [Write]
+    const [soon, later] = [second(600), second(900)]
+    const cases = [
+      { inMove: soon, expiresAt: soon },
+      { old: later, inMove: soon, expiresAt: soon },
+      { afterMove: soon, expiresAt: soon },
+      { byBen: soon, expiresAt: soon },
+      { inMove: soon, byBen: later, expiresAt: later },
+      { inMove: soon, byBen: Infinity },
+      { old: soon, byBen: Infinity },
+      { inMove: Infinity, byBen: soon }
+    ]
+    for (const [at, { old }] of cases.entries())
+      await cluster.ask(ada, peer => update(peer, `${at}`, 'code', { expiresAt: old }))
+    await cluster.run(5000)
+    await setOnline(false, ben)
+    for (const [at, { inMove, afterMove, byBen }] of cases.entries()) {
+      const newId = `moved ${at}`
+      await cluster.ask(ada, async peer => {
+        await moveEntry(collections[kind](peer), `${at}`, { newId, expiresAt: inMove })
+        if (afterMove) await update(peer, newId, 'guest', { expiresAt: afterMove })
+      })
+      await cluster.ask(ben, peer => update(peer, `${at}`, 'edited', { expiresAt: byBen }))
+    }
+    await setOnline(true, ben)
+    await cluster.run(60_000)
+    for (const [at, each] of cases.entries()) {
+      expect(await shown(`${at}`, kind)).toEqual({})
+      const moved = await shown(`moved ${at}`, kind)
+      expect(moved, JSON.stringify(each)).toEqual({ note: 'edited', expiresAt: each.expiresAt })
+    }
   })
 })
