@@ -160,6 +160,22 @@ export class FailedWrites {
           ...unsentOutcome(this.#dependencies, each, state.reason),
           reason: state.validationError
         })
+    if (state.isRedirected) return
+    // Ben has edited an entry and then moved it. If his edit has missed Ada's move, the delete of his
+    // own move is being redirected with it. That delete would wait for this put for ever.
+    for (const each of [...this.#entries.at.redirected.ofBatch(batch).deletes]) {
+      this.#markAsListed(each, state.reason, state.validationError)
+      this.#steps.rows.update(each)
+    }
+  }
+
+  /** Makes a refused entry one that `peer.refused()` lists, and reports it unless it was listed. */
+  #markAsListed(entry: OutboxEntry, reason: RefusalReason, error: Uint8Array | undefined): void {
+    if (entry.state.stage !== 'refused') return
+    const state = new Refused(reason, entry.state.before, error, false)
+    const isNews = entry.isRedirected
+    this.#entries.move(entry, state)
+    if (isNews) this.#report(entry, state)
   }
 
   #keepAsRefused(entry: OutboxEntry, state: Refused, failure: PutOutcome): void {
@@ -209,13 +225,7 @@ export class FailedWrites {
       entry.expiresAtMs = entry.batch = 0
       this.#entries.add(entry)
     }
-    for (const each of listed) {
-      if (each.state.stage !== 'refused') continue
-      const state = new Refused('rejected', each.state.before, reason, false)
-      const isNews = each.isRedirected
-      this.#entries.move(each, state)
-      if (isNews) this.#report(each, state)
-    }
+    for (const each of listed) this.#markAsListed(each, 'rejected', reason)
     this.#steps.rows.updateTogether(listed)
     await this.#steps.rows.save(entry)
   }
