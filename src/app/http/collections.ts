@@ -20,7 +20,7 @@ import type {
   DataTypeCollectionOptions
 } from '../../store/api/collections.ts'
 import type { Conflict } from '../../store/api/conflicts.ts'
-import type { PutResult } from '../../store/api/requests.ts'
+import type { PutResult, SiblingInfo } from '../../store/api/requests.ts'
 import { OutlinedEntry } from '../../store/peer/collections/outlined-entry.ts'
 import { resolveConflicts } from '../../store/peer/collections/resolve.ts'
 import { keyBytes, partBytes } from '../../store/support/key-input.ts'
@@ -34,7 +34,7 @@ import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
 import { checkOf, type Check } from './checked-writes.ts'
 import { entryRow, plainError, shownEntry } from './entries.ts'
-import { entryContextOf, knownEntryIn, requestNameOf } from './entry-context.ts'
+import { entryContextOf, knownEntryIn, requestIdOf, requestNameOf } from './entry-context.ts'
 import { eventsReply } from './events.ts'
 import { exactly } from './exact-codec.ts'
 import { HttpError } from './failures.ts'
@@ -114,11 +114,15 @@ export async function putEntry(call: Call): Promise<Reply> {
   const known = outlined && context !== undefined ? knownEntryIn(key, context) : undefined
   if (kind !== 'data type' || context !== undefined)
     await mustKnowExpiry(call, key, known?.expiresAt)
-  const weight = weightOf(body) + (readsEntry ? await storedWeightOf(call, key) : 0)
+  const stored = readsEntry ? await storedSiblingsOf(call, key) : []
+  const weight = weightOf(body) + decodableWeightOf(stored)
   if (outlined !== undefined && context !== undefined && known !== undefined) {
     const name = requestNameOf(context, body)
+    const requestId = options.requestId ?? requestIdOf(name, options.expiresAt)
     const written = await call.decoding(weight, () =>
-      call.adding(key, () => outlined(id).put(known.outline, jsonOf(body), name, options))
+      call.adding(key, () =>
+        outlined(id).put(known.outline, jsonOf(body), name, stored, { ...options, requestId })
+      )
     )
     const expiresAt = Number.isFinite(options.expiresAt) ? options.expiresAt : undefined
     return contextReply(
@@ -248,11 +252,18 @@ export function followEntries(call: Call): Reply {
 /**
  * Estimates the heap that an update needs to decode the stored entry. Throws if that is too much.
  */
-function storedWeightOf({ peer, withReadPermit, target }: Call, key: Uint8Array): Promise<number> {
+async function storedWeightOf(call: Call, key: Uint8Array): Promise<number> {
+  return decodableWeightOf(await storedSiblingsOf(call, key))
+}
+
+function storedSiblingsOf(
+  { peer, withReadPermit, target }: Call,
+  key: Uint8Array
+): Promise<readonly SiblingInfo[]> {
   return withReadPermit(async () => {
     // A failed read is ignored here. The write that follows decides whether the request fails.
     const read = await peer.get(key, { timeoutMs: target.options.timeoutMs }).catch(() => undefined)
-    return decodableWeightOf(read?.siblings ?? [])
+    return read?.siblings ?? []
   })
 }
 

@@ -53,6 +53,13 @@ export function knownEntryIn(key: Uint8Array, header: string): KnownEntry {
   )
 }
 
+/**
+ * The request id of a PUT that names none. A delete keeps the ids of the writes that it has seen, so
+ * the store knows a retry even when the entry, with its memory of requests, has gone.
+ */
+export const requestIdOf = (name: string, expiresAt: number | undefined): string =>
+  toHex(sha256(utf8(`${name} ${expiresAt}`))).slice(0, 32)
+
 /** The name by which a data type recognizes a repeated PUT. */
 export const requestNameOf = (header: string, body: Uint8Array): string =>
   toHex(sha256(concatBytes(utf8(`${header} `), body))).slice(0, 24)

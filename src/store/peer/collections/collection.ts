@@ -386,7 +386,8 @@ export class Collections {
     const formats = this.formats(list, definition, id =>
       this.#codecUndo.of([list, id], toRead(id), plain(definition.codec), () => editor.nowMs)
     )
-    this.#definitions.set(list, definition)
+    // A codec may be a second view of a data type's list (`outlined-entry.ts`). Repairs need the type.
+    if (!('of' in (this.#definitions.get(list) ?? {}))) this.#definitions.set(list, definition)
     strays.listenToContests(other => 'codec' in (this.definitionOf(other) ?? {}))
     const encode = (value: unknown, before?: () => unknown): Uint8Array =>
       plain(definition.codec).encode(validated(definition.schema, value as Value, before))

@@ -34,6 +34,7 @@ import { dryRunEdit } from '../../crdt/edit.ts'
 import { filledOutline, outlineOf } from '../../crdt/outline.ts'
 import { realEnvironment } from '../../support/environment.ts'
 import { siblingOf } from '../../api/unstored-sibling.ts'
+import { hasValue } from '../mirror/edits.ts'
 import { dataTypeFormat, isEncrypted, plain, type Format } from './formats.ts'
 import { jsonCopy } from './json-codec.ts'
 
@@ -91,13 +92,15 @@ export class OutlinedEntry {
    * Writes the value `given` as an edit of the state that `outline` describes. Calls with the same
    * `request` name count once. Resolves with the outline of the edited state, for the client's next
    * put. That outline lacks what others have written meanwhile, since the client has not seen it.
+   * `justRead` are the key's siblings with its tombstones, which an update's function does not get.
    *
-   * @throws `ERR_CONFLICT` if the state that the client has read cannot be rebuilt
+   * @throws `ERR_CONFLICT` if the state that the client has read cannot be rebuilt, or has been moved
    */
   async put(
     outline: string,
     given: unknown,
     request: string,
+    justRead: Siblings,
     options: UpdateOptions
   ): Promise<PutResult & { readonly outline: string }> {
     const { list } = this.#states
@@ -109,20 +112,33 @@ export class OutlinedEntry {
     const isPut = outline === absentMark
     const edited = (base: Siblings, actors: Actors): SiblingInfo =>
       siblingOf(format.write(base, value, actors.writer([list, this.#id], Date.now(), isPut, name)))
-    // The state that the client knows after this put.
-    let known: Siblings = []
+    // The first attempt of a retry is stored, but the state that it produced was not kept apart from
+    // the writes of others. The stored state can stand in for it if it reads as the client's value
+    // and has no conflicts. Otherwise the client gets an outline that fits no state, and must read
+    // again before its next put.
+    const knownAfterRetry = (stored: Siblings = []): Siblings => {
+      const read = format.read(stored)
+      return read.conflicts === undefined && isSameJson(read.value, value) ? stored : []
+    }
+    const moves = justRead.filter(({ isMove }) => isMove)
+    // The state that the client knows after this put. The store answers a retry that it knows by its
+    // request id without calling `change`.
+    let known: Siblings | undefined
     const change = (stored: Siblings = []): Siblings => {
       if (format.contains(stored, request)) {
-        // This is a retry, and the first attempt is stored. The state that it produced was not kept
-        // apart from the writes of others. The stored state can stand in for it if it reads as the
-        // client's value and has no conflicts. Otherwise the client gets an outline that fits no
-        // state, and must read again before its next put.
-        const read = format.read(stored)
-        known = read.conflicts === undefined && isSameJson(read.value, value) ? stored : []
-        return stored
+        known = knownAfterRetry(stored)
+        return [...stored, ...moves]
       }
-      if (stored.length > 0 && outline === this.#outlineOf(stored))
-        return (known = [edited(stored, sharedActorsOf(peer))])
+      // The client may have read an edit that has missed a move. A merge with the move's tombstone
+      // notes that in the value, so that the edit still follows its entry.
+      if (stored.length > 0 && outline === this.#outlineOf(stored)) {
+        known = [edited(stored, sharedActorsOf(peer))]
+        return [...known, ...moves]
+      }
+      // Ada has moved the entry since Ben's read. If the server took his edit after it, it would lend
+      // him its rights at the new place. A value that has gone just now may have been moved too.
+      if (!isPut && moves.length > 0) throw outdated('has been moved since it was read')
+      if (!isPut && stored.length === 0 && hasValue(justRead)) throw outdated('has just gone')
       // The entry has changed since the client's read, so the edit gets a new actor. An earlier
       // actor of this peer may still look usable in the old state, although the stored entry has
       // *retired* it, which means folded its counts into a sum. The merge would drop that actor's
@@ -131,6 +147,7 @@ export class OutlinedEntry {
       return [...stored, ...known]
     }
     const result = await this.#states.update(this.#id, change, options)
+    known ??= knownAfterRetry(this.#states.decode(this.#id, justRead).value)
     return { ...result, outline: this.#outlineOf(known) }
   }
 

@@ -6,6 +6,7 @@ import {
   encrypted,
   flag,
   map,
+  moveEntry,
   record,
   set,
   text,
@@ -172,6 +173,48 @@ test('a repeated PUT counts once, and those of two readers count twice', async (
   const [ada, ben] = [await send('GET', path), await send('GET', path)]
   for (const read of [ada, ada, ben, ben, ada]) await put({ likes: 4 }, read)
   expect((await items.get('milk')).value?.likes).toBe(5)
+})
+
+test.each(['created', 'edited'])('a repeated PUT undoes no delete of what it has %s', async how => {
+  const { send, items, put, titles } = await shop()
+  if (how === 'created') await items.delete('milk')
+  const read = await send('GET', path)
+  await put({ title: 'Soy milk' }, read)
+  // The answer of a retry has a context for the next PUT, too.
+  await put({ title: 'Oat milk' }, await put({ title: 'Soy milk' }, read))
+  expect(await titles()).toEqual(['Oat milk'])
+  await items.delete('milk')
+  expect((await put({ title: 'Soy milk' }, read)).status).toBe(200)
+  expect((await send('GET', path)).status).toBe(404)
+})
+
+test('a PUT that has missed a move is refused, and the id is free for a new entry', async () => {
+  const { send, items, put } = await shop()
+  const read = await send('GET', path)
+  await moveEntry(items, 'milk', { to: items.in('bought') })
+  expect(await put({ done: true }, read)).toMatchObject({ status: 409, code: 'ERR_CONFLICT' })
+  const free = await send('GET', path)
+  expect(free.status).toBe(404)
+  expect((await put({ title: 'Soy milk' }, free)).status).toBe(200)
+  expect((await items.in('bought').get('milk')).value).toEqual(milk)
+})
+
+test('a PUT over an edit that has missed a move follows the entry with that edit', async () => {
+  const { send, peer, items, put } = await shop()
+  const { values, context } = await peer.get(['items', 'milk'])
+  await moveEntry(items, 'milk', { to: items.in('bought') })
+  await peer.put(['items', 'milk'], context, values[0] ?? expect.unreachable())
+  expect((await put({ done: true }, await send('GET', path))).status).toBe(200)
+  await expect
+    .poll(async () => (await items.get('milk')).value, { timeout: 20_000 })
+    .toBeUndefined()
+  expect((await items.in('bought').get('milk')).value).toEqual({ ...milk, done: true })
+})
+
+test('a GET ignores conditions, and has no ETag', async () => {
+  const { send } = await shop()
+  const { status, headers } = await send('GET', path, undefined, { 'if-match': '"1"' })
+  expect([status, headers.get('etag')]).toEqual([200, null])
 })
 
 test('a form that saves again and again has no conflict with itself, and its context stays short', async () => {
