@@ -62,8 +62,8 @@ export interface Edit {
   readonly peerId?: string | undefined
   /** True if the value did not exist. Then defaults are written too. */
   readonly isNew: boolean
-  /** True if the values that a register had stay beside the new one, as conflicts. */
-  readonly keepsReplaced?: boolean | undefined
+  /** Says of a register's values whether they stay beside the new one, as conflicts. */
+  readonly keepsReplaced?: ((values: readonly Dotted[]) => boolean) | undefined
   /** For error messages. */
   readonly field?: string
   /**

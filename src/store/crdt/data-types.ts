@@ -136,7 +136,7 @@ function valuesAfter(
     // replaces all of them. A put that writes the shown value again has not chosen between the
     // concurrent values, so the others stay as conflicts.
     const stated = isChanged ? json : shown?.[JSON_TEXT]
-    const endsOthers = isChanged && edit.keepsReplaced !== true
+    const endsOthers = isChanged && edit.keepsReplaced?.(values) !== true
     const losers = endsOthers ? [] : liveValues(values).filter(each => each[JSON_TEXT] !== stated)
     const replaced = values.filter(each => !losers.includes(each))
     return [...losers, edit.stamp({ json, timeMs, replaced })]

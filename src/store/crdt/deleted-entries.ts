@@ -13,7 +13,7 @@
  * kinds of nodes.
  */
 import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
-import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
+import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
 import type { Writer } from './actors.ts'
 import { shareHistory } from './common-history.ts'
 import {
@@ -65,6 +65,11 @@ export interface EntryUndo extends Partial<KeyUndo> {
     writer: Writer,
     merge: (stores: readonly DotStore[]) => DotStore
   ): { readonly store: DotStore; readonly isEdit: boolean } | undefined
+  /**
+   * An update always takes effect, also one that writes back what this page has just deleted or
+   * removed. If Ben has revived that meanwhile, the result picks his values, which stay as conflicts.
+   */
+  keepsReplaced(current: DotStore, value: unknown, writer: Writer): Edit['keepsReplaced']
   /** The store `after` an edit, with the old state of an undo, or the history of a reset. */
   restoredIn(before: DotStore | undefined, after: DotStore, writer: Writer): DotStore
 }
@@ -114,9 +119,19 @@ export class DeletedEntries {
       deleted.nextEdit ??= number
       return deleted.nextEdit === number ? deleted.store : undefined
     }
+    // A type without dots has no map.
+    const keys = type.needsDots ? this.#removedKeys.of(site, type) : undefined
     return {
-      // A type without dots has no map.
-      ...(type.needsDots && this.#removedKeys.of(site, type)),
+      ...keys,
+      keepsReplaced: (current, value, writer) => {
+        // Whoever chooses between conflicting values has seen them all.
+        if (writer.resolution !== undefined) return undefined
+        const old = undoneBy(writer)
+        if (old !== undefined && isSameJson(type.read(old.root), value)) return () => true
+        const revived = keys?.overwrittenKeys(current, value, writer) ?? []
+        if (revived.length === 0) return undefined
+        return values => revived.some(key => hasValues(key, values))
+      },
       noteDelete: (store, bytes, expiresAtMs) => {
         const { path } = topOf(site)
         this.#forget(path)
@@ -165,7 +180,7 @@ export class DeletedEntries {
         const merged = isRevived || !mayBeEdit ? merge([current, old]) : current
         if (!mayBeEdit) return { store: merged, isEdit: false }
         const both = withBoth(type, type.read(merged.root), value)
-        const asUpdate = { ...writer, isPut: false, keepsReplaced: true }
+        const asUpdate = { ...writer, isPut: false, keepsReplaced: () => true }
         return { store: edited(type, merged, merged.version, both, asUpdate), isEdit: true }
       },
       restoredIn: (before, after, writer) => {
@@ -201,6 +216,10 @@ export class DeletedEntries {
     this.#byPath.delete(path)
   }
 }
+
+/** True if a node at or below `node` has this very array of values. */
+const hasValues = (node: DotNode, values: readonly Dotted[]): boolean =>
+  node.values === values || [...node.children.values()].some(child => hasValues(child, values))
 
 /**
  * The value for a put of `own` that may be an undo, and so must drop nothing of `theirs`. A register

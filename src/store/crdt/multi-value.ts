@@ -123,7 +123,8 @@ function write<Value>(
     const dot: Dotted = [edit.actor, edit.counter, wallTimeMs, JSON.stringify(writer ?? 0)]
     return [nameOf(value), leafOf(dot)] as const
   })
-  const replaced = edit.keepsReplaced === true ? [] : candidatesIn(node)
+  const keepsAll = edit.keepsReplaced?.(childOf(node, REGISTER_NODE).values) === true
+  const replaced = keepsAll ? [] : candidatesIn(node)
   return withChildren(written, [...replaced.map(name => [name, emptyNode] as const), ...added])
 }
 

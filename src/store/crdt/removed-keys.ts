@@ -32,6 +32,8 @@ export interface KeyUndo {
    * the value of her put with that key as it is in `current`, so that his edit stays.
    */
   sparingRevived<Value>(current: DotStore, value: Value, writer: Writer): Value
+  /** The nodes in `current` of the removed keys to which `value` gives their old values again. */
+  overwrittenKeys(current: DotStore, value: unknown, writer: Writer): readonly DotNode[]
   /** The store `after` an edit, with the old registers in each key that the edit has put back. */
   withKeysRestored(before: DotStore, after: DotStore, writer: Writer, edit: Edit): DotStore
 }
@@ -85,6 +87,10 @@ export class RemovedKeys {
           removed.nextEdit = writer.number
           return withValueAt(spared, path, type.read(revived))
         }, value),
+      overwrittenKeys: (current, value, writer) =>
+        undoable(current, writer)
+          .filter(({ path, type, node }) => isSameJson(valueAt(value, path), type.read(node)))
+          .map(({ names }) => names.reduce(childOf, current.root)),
       withKeysRestored: (before, after, writer, edit) => {
         const removals = undoable(before, writer)
         const bylines: string[] = []

@@ -308,6 +308,7 @@ export function dataTypeFormat<Value>(
     const editor =
       value === wanted || isSameJson(value, wanted) ? writer : { ...writer, isPut: false }
     if (current !== undefined) mustKeepSources(of, current, version, value)
+    const keepsReplaced = current && undo?.keepsReplaced(current, value, writer)
     const { isPut, retiresLate } = writer
     const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
     // A field that this version does not know may be a set, which needs a dot.
@@ -317,7 +318,7 @@ export function dataTypeFormat<Value>(
       current,
       version,
       value,
-      endings.length === 0 ? editor : { ...editor, endings },
+      endings.length === 0 && !keepsReplaced ? editor : { ...editor, endings, keepsReplaced },
       // A value that is moved or put back gets its earlier counts and its unknown fields again.
       (after, dotted) => {
         const counted = counts?.carriedInto(of, current, after, edit) ?? after

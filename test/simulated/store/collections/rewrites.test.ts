@@ -195,6 +195,30 @@ describe('on a ring', () => {
     expect((await at(cem, read)).value).toEqual(pizza)
   })
 
+  test.each<[string, Act]>([
+    ["a key's removal", edit({ items: {} })],
+    ['a delete', remove]
+  ])("an update that undoes %s keeps a friend's edit as a conflict", async (_what, mistake) => {
+    const { at, part, meet } = await onRing()
+    await at(ada, peer => costs(peer).put('1', pizza))
+    await meet()
+    part()
+    await at(ben, edit(named('Feta')))
+    await at(ada, mistake)
+    await meet()
+    // What the same update changes outside the key replaces its old value, as usual.
+    const undone = mistake === remove ? pizza : { ...pizza, note: 'Hot' }
+    await at(ada, edit(undone))
+    const { value, conflicts = {} } = await at(cem, read)
+    expect(value).toEqual(undone)
+    expect(Object.values(conflicts).flat()).toMatchObject([
+      { path: ['items', 'a', 'name'], value: 'Feta' }
+    ])
+    await at(ada, edit(named('Brie')))
+    await at(ada, edit(undone))
+    expect((await at(cem, read)).conflicts).toBeUndefined()
+  })
+
   test("a server's migration stays, unless a device has deleted the entry offline", async () => {
     const cluster = await clusterOf(3)
     const servers = [...cluster.peers]
