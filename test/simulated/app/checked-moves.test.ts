@@ -1,7 +1,14 @@
 /** Under a model, an edit follows its entry within the team, and is refused between teams. */
 import { expect, test } from 'vitest'
 import { addressListOf } from '../../../src/dynamo/core/move-traces.ts'
-import { counter, moveEntry, readableValues, record, text } from '../../../src/entry/public.ts'
+import {
+  counter,
+  moveEntry,
+  readableValues,
+  record,
+  resolveConflicts,
+  text
+} from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 import { checkedFirm } from './checked-firm.ts'
 
@@ -63,6 +70,60 @@ test('an edit that a rule forbids at the destination is handed back', async () =
     { value: { ...job, visits: 2 } }
   ])
 })
+
+test('a refused move after an edit lists all three writes, and none stays unsent', async () => {
+  const { office, ada, ben, visit } = await withJob('contractor')
+  await ben.offline(async () => {
+    await visit()
+    await ben.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
+    await ada.ask(jobs =>
+      moveEntry(jobs, '1', { to: jobs.in('done'), change: old => ({ ...old, notes: 'Billed' }) })
+    )
+  })
+  expect(await ben.unsent()).toEqual(['refused', 'refused', 'refused'])
+  await ben.ask((_, peer) => peer.sent())
+  expect((await office.ask(jobs => jobs.in('done').get('1'))).value?.notes).toBe('Billed')
+})
+
+test.each([1, 2])('an edit follows after %i undone deletes', async times => {
+  const { office, ada, ben } = await withJob('technician')
+  await ben.offline(async () => {
+    await ada.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
+    for (let time = 0; time < times; time++) {
+      await ben.ask(jobs => jobs.delete('1'))
+      await ben.put(job)
+    }
+    await ben.edit(() => ({ notes: 'Roof' }))
+  })
+  expect(await ben.unsent()).toEqual([])
+  expect(await office.read()).toBeUndefined()
+  const { value, conflicts } = await office.ask(jobs => jobs.in('done').get('1'))
+  expect([value, conflicts]).toEqual([{ ...job, notes: 'Roof' }, undefined])
+})
+
+test.each(['before', 'after'])(
+  'a dismissal revives no moved job, whose delete arrives %s it',
+  async when => {
+    const { cluster, office, ada, ben } = await withJob('technician')
+    await ben.offline(async () => {
+      await ben.edit(() => ({ notes: 'Roof' }))
+      await ada.edit(() => ({ notes: 'Sink' }))
+    })
+    const { conflicts } = await ben.ask(jobs => jobs.get('1'))
+    expect(conflicts?.notes).toHaveLength(1)
+    await ben.offline(async () => {
+      await ben.ask(jobs => resolveConflicts(jobs, '1', conflicts?.notes))
+      await ada.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
+      if (when === 'after') cluster.network.isolate(ada.id, true)
+      await ada.ask(jobs => jobs.in('done').delete('1'))
+    })
+    cluster.network.reconnect(ada.id)
+    await cluster.run(60_000)
+    expect(await office.read()).toBeUndefined()
+    expect((await office.ask(jobs => jobs.in('done').get('1'))).value).toBeUndefined()
+    expect([await ada.unsent(), await ben.unsent()]).toEqual([[], []])
+  }
+)
 
 test('an edit of a job that has gone to another team is refused, and a new job is not', async () => {
   const { office, ben, visit } = await withJob('technician')

@@ -23,6 +23,7 @@ import {
   type StoredRecord,
   type WholeRecord
 } from '../../core/versions/record.ts'
+import { withoutYieldingRewrites } from '../../core/versions/rewrites.ts'
 import type { Verdict } from '../../core/write-check.ts'
 
 /** The refusal of the write in `delta`, if it has missed a move that `before` knows of. */
@@ -32,7 +33,13 @@ export function lateWriteVerdict(before: StoredRecord, delta: WholeRecord): Verd
   const isFirstTry = firstTries.includes(written.expiresAtMs)
   const mayBeLate = written.value === undefined ? isFirstTry : before.siblings.some(isMoveTombstone)
   if (!mayBeLate) return undefined
-  const after = maximalSiblings(mergeRecords(before, delta))
+  const merged = mergeRecords(before, delta)
+  // A write that changes no value, such as a dismissal, yields to the move's tombstone, and is not
+  // stored. Its redirect would be an ordinary write, and so would win over a delete of the entry.
+  const isWritten = ({ request }: Sibling): boolean => request === written.request
+  if (merged.siblings.some(isWritten) && !withoutYieldingRewrites(merged).siblings.some(isWritten))
+    return undefined
+  const after = maximalSiblings(merged)
   const stays = ({ request }: Sibling): boolean => after.some(each => each.request === request)
   const related = maximalSiblings(before).filter(each => supersedeCommonWrite(each, written))
   const moves = related.filter(isMoveTombstone)

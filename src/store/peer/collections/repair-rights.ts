@@ -136,13 +136,22 @@ export class RepairRights {
     const stored = storedAs(site, edit)
     if (stored === undefined || !this.isOwn(site, edit)) return false
     const context = site.moved.find(each => each.stored === stored)?.context
+    // This device's stored deletes, and its own writes that those have superseded.
+    const ownDeletes = site.stored
+      .filter(({ value, dot }) => value === undefined && site.ownDots.includes(formatDot(dot)))
+      .flatMap(writesOf)
+      .filter(({ request }) => writerOf(request) === this.#engineLink.replicaId)
     return moves.some(move => {
       const [{ dot: moveDot }] = move.writes as readonly [SupersededWrite]
       // Whoever has not seen the move has read only from servers that did not have it yet.
       const isUnaware = context !== undefined && !covers(context, moveDot)
+      // Offline, Ben has deleted the entry and put it back. His delete is stored after the move, but
+      // has no value, and he has made it without having seen the move.
+      const isOwnDelete = (request: string): boolean =>
+        isUnaware && ownDeletes.some(each => each.request === request)
       const isEarlier = ({ request, dot }: SupersededWrite): boolean =>
         dot.actor === moveDot.actor
-          ? dot.counter <= moveDot.counter
+          ? dot.counter <= moveDot.counter || isOwnDelete(request)
           : isUnaware ||
             move.writes.some(each => each.request === request) ||
             site.stored.some(each => each.request === request && wasStoredBefore(each, move))
