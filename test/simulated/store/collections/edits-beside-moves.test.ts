@@ -403,6 +403,21 @@ describe('a repair lends no rights to Ben, who may write only "new"', () => {
     const storeAtSource = async (peer: Peer) =>
       decodeStore((await peer.get(key)).values[0] as Uint8Array)
 
+    test('for a value that she deletes, puts back and edits', async () => {
+      const { cluster, ada, ben, cem: laptop, comeBack, approved } = await withApproval(source)
+      const copy = encodeStore(await cluster.ask(ben, storeAtSource))
+      await comeBack(laptop)
+      await cluster.ask(laptop, async peer => peer.put(key, null, copy, await likeAdas(peer)))
+      await goOffline(cluster, ada, source)
+      await cluster.ask(ada, async peer => {
+        await bills(peer, source).delete('7')
+        await bills(peer, source).put('7', tipped)
+        await rename(peer)
+      })
+      await comeBack(ada)
+      expect(await approved()).toEqual(dinner)
+    })
+
     test.each([
       ['for a data type', false, likeAdas],
       ['for a value that she edits', true, likeAdas],
