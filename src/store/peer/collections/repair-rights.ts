@@ -137,8 +137,9 @@ export class RepairRights {
     if (stored === undefined || !this.isOwn(site, edit)) return false
     const context = site.moved.find(each => each.stored === stored)?.context
     // This device's stored deletes, and its own writes that those have superseded.
-    const ownDeletes = site.stored
-      .filter(({ value, dot }) => value === undefined && site.ownDots.includes(formatDot(dot)))
+    const ownDeletes = site.siblings
+      .filter(({ value, dot }) => value === undefined && site.ownDots.includes(dot))
+      .flatMap(each => storedAs(site, each) ?? [])
       .flatMap(writesOf)
       .filter(({ request }) => writerOf(request) === this.#engineLink.replicaId)
     return moves.some(move => {
