@@ -43,6 +43,7 @@ import { mustGrantKey, mustGrantList } from './login.ts'
 import { patched } from './merge-patch.ts'
 import { pageReply } from './pages.ts'
 import { contextReply, headerContextReply, jsonReply, type Reply } from './replies.ts'
+import { originsOf, withLongerExpiry } from './stale-expiry.ts'
 import { untyped } from './untyped.ts'
 import { decodableWeightOf, weightOf } from './weights.ts'
 import {
@@ -77,7 +78,7 @@ export async function getEntry(call: Call): Promise<Reply> {
   if (value === undefined && outlined !== undefined)
     return notFoundReply(
       call,
-      entryContextOf(key, { outline: outlined(id).outline([]), expiresAt: 0 })
+      entryContextOf(key, { outline: outlined(id).outline([]), expiresAt: 0, origins: '' })
     )
   if (value === undefined) throw notFound()
   // A PUT of an entry that expires is refused unless it names an expiry (`mustKnowExpiry`), so a
@@ -98,7 +99,11 @@ export async function getEntry(call: Call): Promise<Reply> {
     ? contextReply(entry, context)
     : headerContextReply(
         entry,
-        entryContextOf(key, { outline: outlined(id).outline(siblings), expiresAt })
+        entryContextOf(key, {
+          outline: outlined(id).outline(siblings),
+          expiresAt,
+          origins: originsOf(siblings)
+        })
       )
 }
 
@@ -121,13 +126,16 @@ export async function putEntry(call: Call): Promise<Reply> {
     const requestId = options.requestId ?? requestIdOf(name, options.expiresAt)
     const written = await call.decoding(weight, () =>
       call.adding(key, () =>
-        outlined(id).put(known.outline, jsonOf(body), name, stored, { ...options, requestId })
+        withLongerExpiry(known, { ...options, requestId }, (used, onRead) =>
+          outlined(id).put(known.outline, jsonOf(body), name, stored, used, onRead)
+        )
       )
     )
     const expiresAt = Number.isFinite(options.expiresAt) ? options.expiresAt : undefined
+    const origins = options.expiresAt === undefined ? known.origins : undefined
     return contextReply(
       plainWrite(written),
-      entryContextOf(key, { outline: written.outline, expiresAt })
+      entryContextOf(key, { outline: written.outline, expiresAt, origins })
     )
   }
   // The other cases: a data type without a context, and a codec with or without one. Without a

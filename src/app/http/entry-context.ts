@@ -11,7 +11,7 @@
  *
  * A context also has the entry's expiry. Say that Ada reads a door code that expires at noon, and
  * writes it back after it has gone. Only her context can then tell the server that the entry was
- * meant to expire.
+ * meant to expire. It also tells whether Ben has named another expiry since (`stale-expiry.ts`).
  */
 import { concatBytes, fromBase64Url, toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -28,25 +28,28 @@ const checksumOf = (key: Uint8Array, text: string): string =>
   toBase64Url(sha256(concatBytes(sha256(key), utf8(text))).subarray(0, 6))
 
 /** The state of an entry that a client knows. */
-interface KnownEntry {
+export interface KnownEntry {
   readonly outline: string
   /** 0 or `undefined` if the entry does not expire. */
   readonly expiresAt: number | undefined
+  /** Tells one naming of that expiry from another. `undefined` if the client has just named it. */
+  readonly origins?: string | undefined
 }
 
 export function entryContextOf(
   key: Uint8Array,
-  { outline, expiresAt = 0 }: KnownEntry
+  { outline, expiresAt = 0, origins = '?' }: KnownEntry
 ): Uint8Array {
-  const text = `${toBase64Url(realEnvironment.randomBytes(9))} ${expiresAt} ${outline}`
+  const text = `${toBase64Url(realEnvironment.randomBytes(9))} ${expiresAt} ${origins} ${outline}`
   return utf8(`${checksumOf(key, text)} ${text}`)
 }
 
 export function knownEntryIn(key: Uint8Array, header: string): KnownEntry {
   const decoded = textOf(fromBase64Url(header) ?? new Uint8Array()) ?? ''
-  const [, checksum, text = '', expiresAt, outline = ''] =
-    /^(\S+) (\S+ (\d+) (.+))$/s.exec(decoded) ?? []
-  if (checksum === checksumOf(key, text)) return { outline, expiresAt: Number(expiresAt) }
+  const [, checksum, text = '', expiresAt, origins, outline = ''] =
+    /^(\S+) (\S+ (\d+) (\S*) (.+))$/s.exec(decoded) ?? []
+  if (checksum === checksumOf(key, text))
+    return { outline, expiresAt: Number(expiresAt), origins: origins === '?' ? undefined : origins }
   throw new StoreError(
     'ERR_CONTEXT_MALFORMED',
     'The Dynamesh-Context is not one of this entry. Read the entry, and send its context unchanged.'

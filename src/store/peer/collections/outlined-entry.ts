@@ -93,6 +93,7 @@ export class OutlinedEntry {
    * `request` name count once. Resolves with the outline of the edited state, for the client's next
    * put. That outline lacks what others have written meanwhile, since the client has not seen it.
    * `justRead` are the key's siblings with its tombstones, which an update's function does not get.
+   * `onRead` gets the stored values before the edit, and may throw to end the call.
    *
    * @throws `ERR_CONFLICT` if the state that the client has read cannot be rebuilt, or has been moved
    */
@@ -101,7 +102,8 @@ export class OutlinedEntry {
     given: unknown,
     request: string,
     justRead: Siblings,
-    options: UpdateOptions
+    options: UpdateOptions,
+    onRead?: (stored: Siblings) => void
   ): Promise<PutResult & { readonly outline: string }> {
     const { list } = this.#states
     const peer = this.#states.peer as Peer
@@ -125,6 +127,7 @@ export class OutlinedEntry {
     // request id without calling `change`.
     let known: Siblings | undefined
     const change = (stored: Siblings = []): Siblings => {
+      onRead?.(stored)
       if (format.contains(stored, request)) {
         known = knownAfterRetry(stored)
         return [...stored, ...moves]

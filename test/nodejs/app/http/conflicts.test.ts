@@ -310,3 +310,34 @@ test('the route of conflicts names only what it takes', async () => {
   const asXml = { 'content-type': 'application/xml' }
   expect((await send('PATCH', conflictsPath, '{}', asXml)).status).toBe(415)
 })
+
+test.each([false, true])('a stale PUT shortens no life (encrypted: %s)', async isSecret => {
+  const { send, items } = await shop(isSecret)
+  const [sooner, soon, later] = [1, 2, 3].map(hours => Date.now() + hours * 3_600_000)
+  const cases = [
+    { old: soon, byBen: Infinity, byPut: soon },
+    { old: soon, byBen: later, byPut: soon, expiresAt: later },
+    { old: soon, byBen: sooner, byPut: later, expiresAt: later },
+    { byBen: Infinity, byPut: soon },
+    { old: Infinity, byBen: Infinity, byPut: soon },
+    { old: later, byPut: soon, expiresAt: soon },
+    { byPut: soon, expiresAt: soon }
+  ]
+  for (const [at, each] of cases.entries()) {
+    const id = `${at}`
+    const entry = `/collections/items/entries/${id}`
+    await items.put(id, milk, { expiresAt: each.old })
+    let { context } = await send('GET', entry)
+    await items.update(id, () => ({ ...milk, title: 'Ben' }), { expiresAt: each.byBen })
+    // The second PUT has the context of the first one's answer, which knows no more of Ben.
+    for (const likes of [4, 5]) {
+      const body = JSON.stringify({ ...milk, likes })
+      ;({ context } = await send('PUT', `${entry}?expiresAt=${each.byPut}`, body, context))
+      const { value, expiresAt } = await items.get(id)
+      expect({ value, expiresAt }, JSON.stringify(each)).toEqual({
+        value: { ...milk, title: 'Ben', likes },
+        expiresAt: each.expiresAt
+      })
+    }
+  }
+})
