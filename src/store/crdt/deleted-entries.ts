@@ -44,7 +44,7 @@ import { bylinesOf, withWriters } from './writers.ts'
 export interface EntryUndo extends Partial<KeyUndo> {
   /** `expiresAtMs` is 0 for an entry that does not expire. */
   noteDelete(store: DotStore, bytes: number, expiresAtMs: number): void
-  /** The expiry of the entry that this page has just deleted, if it had this value. */
+  /** The expiry of the entry that this page has just deleted, if it had this value. 0 is none. */
   expiryOf(value: unknown): number | undefined
   /** The entry as this page has last deleted it. */
   deleted(): DotStore | undefined
@@ -148,7 +148,7 @@ export class DeletedEntries {
       },
       expiryOf: value => {
         const deleted = justDeleted()
-        const isPutBack = deleted?.expiresAtMs && isSameJson(type.read(deleted.store.root), value)
+        const isPutBack = deleted && isSameJson(type.read(deleted.store.root), value)
         return isPutBack ? deleted.expiresAtMs : undefined
       },
       noteReset: () => {

@@ -3,16 +3,21 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 
 /**
- * A private key in a call's options, which is true for a collection's put that names no expiry. The
+ * A private key in a call's options, which is set for a collection's put that names no expiry. The
  * symbol is global, because a bundle may have several copies of this file.
  */
 export const omitsExpiry: unique symbol = Symbol.for('dynamesh.omitsExpiry')
 
+/** `'undo'` is for a put that brings back a deleted entry which had no expiry. */
+export type Omission = 'omitted' | 'undo'
+
 /** Marks the options of a collection's put if they name no expiry. */
 export function asEntryPut<Options extends { readonly expiresAt?: number | undefined } | undefined>(
-  options: Options
+  options: Options,
+  isUndo = false
 ): Options {
-  return { ...options, [omitsExpiry]: options?.expiresAt === undefined }
+  const omission: Omission = isUndo ? 'undo' : 'omitted'
+  return { ...options, [omitsExpiry]: options?.expiresAt === undefined ? omission : undefined }
 }
 
 /**

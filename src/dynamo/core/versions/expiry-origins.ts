@@ -12,6 +12,8 @@
  * - A *cut* says that a later naming has replaced an origin, and gives the time that holds instead.
  *   Ada's write cuts the origin that she has read. Ben's correction still has that origin, and so
  *   takes her time. His confirmation has a new origin, which she has not cut.
+ * - A delete stores an *open cut* of the origin that it has read. That has the time 0, and changes
+ *   no expiry. It only tells the next put which origin the deleted value had.
  *
  * Both are stored like a creation marker (`beginning.ts`), as fake entries at the end of a
  * sibling's list of superseded writes. This file reads them, and `put-expiry.ts` makes them.

@@ -12,7 +12,7 @@ import { encodeMarker, withMarker } from './beginning.ts'
 import { beginningOf, isBeginning } from './overdue.ts'
 import type { Seen, SupersededWrite } from './record.ts'
 import { isExpiryMarker, withExpiryMarkers } from './expiry-origins.ts'
-import { withoutOrigins, withOwnOrigin, type ExpiringPut } from './put-expiry.ts'
+import { withOpenCuts, withOwnOrigin, type ExpiringPut } from './put-expiry.ts'
 
 /** The context that a put sends, with its creation marker and the origin of its expiry. */
 export function seenByPut(seen: Seen, put: ExpiringPut): Seen {
@@ -45,7 +45,7 @@ function withBeginning(seen: Seen, { wallMs, expiresAtMs, intent }: ExpiringPut)
 
 /** Gives a context the next generation's marker, so that a put with it begins a new value. */
 export function afterEnd(ended: Seen, wallMs: number): Seen {
-  const seen = withoutOrigins(ended)
+  const seen = { context: ended.context, writes: withOpenCuts(ended.writes) }
   if (!seen.writes.some(isBeginning)) return seen
   const { generation } = beginningOf({ superseded: seen.writes, wallTime: 0 })
   return withMarker(seen, encodeMarker({ generation: generation + 1, createdMs: wallMs }))

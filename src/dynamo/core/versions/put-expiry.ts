@@ -36,9 +36,10 @@ import type { Seen, SupersededWrite } from './record.ts'
  * - `named`: a time, or `Infinity`.
  * - `kept`: nothing, in an update.
  * - `omitted`: nothing, in a collection's put. That is allowed only if the entry does not expire.
+ * - `undo`: nothing, in a write that puts back a deleted entry which had no expiry.
  * - `none`: nothing, in the put of a plain key, which then never expires.
  */
-export type ExpiryIntent = 'named' | 'kept' | 'omitted' | 'none'
+export type ExpiryIntent = 'named' | 'kept' | 'omitted' | 'undo' | 'none'
 
 /** The holder of a put's own origin between steps 2 and 3. */
 const unsentHolder = '00001'
@@ -49,6 +50,8 @@ const unsentHolder = '00001'
 const unreadOrigin = '00000000'
 /** Each cut takes the place of a real write in a context. */
 const cutsMax = 2
+/** The time of the cut that a delete leaves. */
+const openCutMs = 0
 
 interface ExpiryMarker {
   readonly origin: string
@@ -90,26 +93,37 @@ function ownMarkers(
   { expiresAtMs, intent, isClient, writer, wallMs }: ExpiringPut
 ): readonly SupersededWrite[] {
   const atMs = markedMs(expiresAtMs)
-  const cuts = markersIn(writes, cutTag)
+  const allCuts = markersIn(writes, cutTag)
+  const cuts = allCuts.filter(cut => cut.atMs !== openCutMs)
   // An origin that has taken the time of its cut has ended.
   const hasEnded = (read: ExpiryMarker): boolean =>
     read.atMs < markedMs() && cuts.some(cut => cut.origin === read.origin && cut.atMs === read.atMs)
-  const origins = markersIn(writes, originTag).filter(
+  const shown = markersIn(writes, originTag).filter(
     read => (read.holder === noHolder || read.holder === unsentHolder) && !hasEnded(read)
   )
+  // An open cut does not say when the deleted value was to expire, so that counts as never.
+  const deleted = allCuts
+    .filter(cut => cut.atMs === openCutMs && shown.every(({ origin }) => origin !== cut.origin))
+    .map(cut => ({ ...cut, atMs: markedMs() }))
+  // Ben's undo continues the deleted value, so the expiry that Ada has given it meanwhile holds.
+  const origins = intent === 'undo' && shown.length === 0 ? deleted : shown
   const markers = (origin: string | undefined, kept: readonly ExpiryMarker[]) => [
     ...kept.slice(0, cutsMax).map(cut => encodeExpiryMarker(cutTag, cut.origin, cut.atMs)),
     ...(origin === undefined ? [] : [encodeExpiryMarker(originTag, origin, atMs, unsentHolder)])
   ]
   const [read] = origins
-  const namesNothing = intent === 'kept' || intent === 'omitted'
+  const omits = intent === 'omitted' || intent === 'undo'
+  const namesNothing = omits || intent === 'kept'
   if (namesNothing && origins.length === 1 && read?.atMs === atMs) return markers(read.origin, cuts)
   if (intent !== 'named' && origins.length === 0 && expiresAtMs === 0)
-    return markers(intent === 'omitted' && isClient ? unreadOrigin : undefined, cuts)
+    return markers(omits && isClient ? unreadOrigin : undefined, cuts)
   // A merge of several origins counts as a naming too. Ada may have seen only one of them, and her
   // cut of that one must not end Ben's confirmation.
   const naming = `${writes.find(write => !isBeginning(write))?.request} ${writer} ${wallMs} ${atMs}`
-  return markers(wordAsHex(crc32(encodeUtf8(naming)) || 1), cutsAfter(origins, cuts, atMs))
+  // Ada's new code replaces the one that she has deleted. Ben's late edit of that one is merged
+  // with hers, and must not make it permanent.
+  const replaced = shown.length === 0 ? deleted : shown
+  return markers(wordAsHex(crc32(encodeUtf8(naming)) || 1), cutsAfter(replaced, cuts, atMs))
 }
 
 /**
@@ -157,7 +171,17 @@ export function markersOf(
   return carried
 }
 
-/** The context of a delete, or of the put after it: the value's origins have ended with it. */
+/** The markers of a caller's delete, or of the put after it: each origin becomes an open cut. */
+export function withOpenCuts(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
+  return writes.flatMap(write => {
+    const [marker] = markersIn([write], originTag)
+    if (marker === undefined) return write
+    return marker.origin === unreadOrigin
+      ? []
+      : encodeExpiryMarker(cutTag, marker.origin, openCutMs)
+  })
+}
+
 export function withoutOrigins({ context, writes }: Seen): Seen {
   const isOrigin = (write: SupersededWrite): boolean =>
     isExpiryMarker(write) && write.request.startsWith(originTag)

@@ -40,7 +40,7 @@ import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
 import type { SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { isFullyReplicated, replicasOfAll } from '../../../dynamo/core/ring/full-replication.ts'
-import { omitsExpiry } from '../../support/named-expiry.ts'
+import { omitsExpiry, type Omission } from '../../support/named-expiry.ts'
 
 /** {@link PeerOptions} with every default filled in. */
 export interface CheckedPeerOptions {
@@ -407,8 +407,8 @@ export interface CheckedRequestOptions {
   readonly requestId: RequestId | undefined
   /** When the value expires. It is 0 for never, and `undefined` if the caller did not say. */
   readonly expiresAtMs?: number | undefined
-  /** True for a collection's put whose caller has named no expiry. */
-  readonly omitsExpiry?: boolean | undefined
+  /** Only for a collection's put whose caller has named no expiry. */
+  readonly omitsExpiry?: Omission | undefined
   readonly until?: 'saved here' | undefined
   readonly author?: Author | undefined
   /** The names of the options that the caller gave explicitly. */
@@ -470,7 +470,7 @@ export function checkRequestOptions(
     until: untilOption(reader),
     author,
     isStep: isStep(options),
-    omitsExpiry: (options as { [omitsExpiry]?: boolean } | undefined)?.[omitsExpiry],
+    omitsExpiry: (options as { [omitsExpiry]?: Omission } | undefined)?.[omitsExpiry],
     named: reader.names
   }
   reader.finish()

@@ -58,8 +58,8 @@ export interface Step {
   readonly spares?: (sibling: SiblingInfo) => boolean
   /** 0 for never. `undefined` keeps the expiry that was read. */
   expiresAtMs?: number | undefined
-  /** What the caller of a put has said about the expiry. */
-  readonly expiryIntent?: ExpiryIntent | undefined
+  /** What the caller has said about the expiry. */
+  expiryIntent?: ExpiryIntent | undefined
   /** Only for the delete of an entry. */
   readonly noteDelete?: Format<unknown>['noteDelete']
   /** Only for an entry with a history. */
@@ -73,6 +73,12 @@ function expiryIntentOf(steps: readonly Step[]): ExpiryIntent | undefined {
       expiryIntent ?? (expiresAtMs === undefined || isMove ? undefined : 'named')
   )
   return intents.includes('named') ? 'named' : intents.find(Boolean)
+}
+
+/** Refuses or marks a step that undoes a delete. `undoneMs` is its format's `expiryOfUndone`. */
+function checkUndo(step: Step, named: number | undefined, undoneMs: number | undefined): void {
+  mustNameExpiryOfUndo(named, undoneMs)
+  if (named === undefined && undoneMs === 0) step.expiryIntent = 'undo'
 }
 
 /** A key of a batch, and its steps in their order. */
@@ -378,7 +384,7 @@ class CollectedBatch {
       ? constantStep(finalBytes, format.check, context === undefined)
       : siblings => {
           const given = jsonCodec.decode(bytes)
-          mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(siblings, given))
+          checkUndo(step, expiresAtMs, format.expiryOfUndone?.(siblings, given))
           return bytesOf(siblings, given)
         }
     // A data type can store a value in fewer bytes than its JSON has, so only half of those count
@@ -389,14 +395,15 @@ class CollectedBatch {
         ? { key, waitPolicy: this.dependencies.edits.isShown(key) ? 'never' : 'if-known' }
         : { key, context: contextInput(context) }
     const covered = editor.siblingsCovered(entryKey(list, id), context)
-    if (finalBytes) mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(covered, value))
-    this.add(batchKey, {
+    const step: Step = {
       valueAfter: withNamedExpiry(valueAfter, expiresAtMs, covered, editor),
       expiresAtMs: expiresAtMs ?? 0,
       expiryIntent: expiresAtMs === undefined ? 'omitted' : 'named',
       format,
       recording
-    })
+    }
+    if (finalBytes) checkUndo(step, expiresAtMs, format.expiryOfUndone?.(covered, value))
+    this.add(batchKey, step)
   }
 
   #addEntryUpdate(
@@ -412,7 +419,7 @@ class CollectedBatch {
       // An update that follows a delete in its batch finds no expiry to keep.
       if (!hasValue(siblings))
         mustNameExpiry(expiresAtMs, round?.siblings ?? [], this.dependencies.editor.nowMs)
-      mustNameExpiryOfUndo(expiresAtMs, format.expiryOfUndone?.(siblings, value))
+      checkUndo(step, expiresAtMs, format.expiryOfUndone?.(siblings, value))
       const bytes = bytesOf(siblings, value, round?.isKept)
       // An update that leaves the owners' value as it is writes nothing. Such a write would bring
       // the entry back if someone else had deleted it concurrently.
@@ -422,10 +429,8 @@ class CollectedBatch {
         siblings.every(isAtOwners)
       return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
     }
-    this.add(
-      { key, waitPolicy: this.#waitPolicy('update', key) },
-      { valueAfter, expiresAtMs, format, recording, isUpdate: true }
-    )
+    const step: Step = { valueAfter, expiresAtMs, format, recording, isUpdate: true }
+    this.add({ key, waitPolicy: this.#waitPolicy('update', key) }, step)
   }
 
   #addEntryDelete({ key, format, recording }: BatchEntry): void {

@@ -3,10 +3,11 @@
  * expires on Sunday. Ada deletes it by mistake, and puts the same value back without naming an
  * expiry. The entry is empty by then, so her put looks like a new value that never expires.
  *
- * So a page remembers the checksum and the expiry of each expiring value that it has just deleted.
+ * So a page remembers the checksum and the expiry of each value that it has just deleted.
  * If the same value is soon put under the same key, this memory reports the old expiry. The caller
  * then refuses the put, unless Ada names an expiry (`mustNameExpiryOfUndo` in `named-expiry.ts`).
- * Any other put is let through.
+ * Any other put is let through. The undo of a value without an expiry is reported too, so that it
+ * takes an expiry which somebody has named meanwhile (`dynamo/core/versions/put-expiry.ts`).
  *
  * A collection stores its values either by a *codec*, which is the app's own encoding to bytes, or
  * as a *data type*, which is a CRDT. This file is for codecs. For a data type, the page remembers
@@ -46,10 +47,9 @@ export class CodecUndo {
     return {
       ...format,
       noteDelete: siblings => {
-        // This is 0 if the value never expires. Such a delete only clears what was remembered.
+        if (!hasValue(siblings)) return
+        this.#deleted.take(JSON.stringify(key))
         const expiresAtMs = keptExpiryMs(siblings)
-        if (hasValue(siblings)) this.#deleted.take(JSON.stringify(key))
-        if (expiresAtMs === 0) return
         try {
           const checksum = checksumOf(format.read(siblings).value)
           this.#deleted.set(JSON.stringify(key), { checksum, expiresAtMs, atMs: nowMs() })

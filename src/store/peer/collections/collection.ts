@@ -407,9 +407,8 @@ export class Collections {
         const bytes = editor.preparing(key, () =>
           encode(value, () => entryFormat.read(replaced).value)
         )
-        editor.preparing(key, () =>
-          mustNameExpiryOfUndo(options?.expiresAt, entryFormat.expiryOfUndone?.(replaced, value))
-        )
+        const undoneMs = editor.preparing(key, () => entryFormat.expiryOfUndone?.(replaced, value))
+        editor.preparing(key, () => mustNameExpiryOfUndo(options?.expiresAt, undoneMs))
         this.dropped.notePut(list, id, value)
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
           this.#check(key, entryFormat, stored)
@@ -417,7 +416,13 @@ export class Collections {
             key,
             { surviving: survivorsOf(context), value: stored },
             options,
-            () => peer.put(key, context, stored, withStepFlag(asEntryPut(named), entryFormat))
+            () =>
+              peer.put(
+                key,
+                context,
+                stored,
+                withStepFlag(asEntryPut(named, undoneMs === 0), entryFormat)
+              )
           )
         }
         if (sealed === undefined) return put(bytes, options)

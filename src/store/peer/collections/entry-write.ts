@@ -101,6 +101,8 @@ export class EntryWrite<Value> {
   #draftBase: Siblings | undefined
   /** True for a put that was applied to this device's cached copy (`put-on-copy.ts`). */
   #isOnCopy = false
+  /** Is set once the change has put back a deleted entry which had no expiry. */
+  #expiryIntent: 'undo' | undefined
   /** Counts the rounds other than drafts. */
   #rounds = 0
 
@@ -166,7 +168,8 @@ export class EntryWrite<Value> {
     const hasRunChange = this.#writer !== undefined
     if (name !== undefined && !hasRunChange && format.contains(siblings, name))
       return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
-    if (isDraft === true) return { ...plan, value: this.#draftValue(round) }
+    if (isDraft === true)
+      return { ...plan, value: this.#draftValue(round), expiryIntent: this.#expiryIntent }
     // After a concurrent write the result is among the siblings of the next round, so those are
     // only merged.
     if (this.#rounds++ > 0) return { ...plan, value: format.merge(siblings) }
@@ -227,7 +230,17 @@ export class EntryWrite<Value> {
     const seen = leavingOut(plan, [...stale, ...missedMoves])
     const yieldsTo = this.#yieldsTo(result, siblings)
     const { isStep } = format
-    return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep, yieldsTo }
+    const expiryIntent = this.#expiryIntent
+    return {
+      ...plan,
+      seen,
+      value,
+      isMergedByReaders: true,
+      expiresAtMs,
+      expiryIntent,
+      isStep,
+      yieldsTo
+    }
   }
 
   /**
@@ -334,6 +347,7 @@ export class EntryWrite<Value> {
   #runChange(siblings: Siblings, isKept?: boolean): Uint8Array {
     const { format, change, newWriter } = this.#dependencies
     const value = change.valueAfter(siblings)
+    if (format.expiryOfUndone?.(siblings, value) === 0) this.#expiryIntent = 'undo'
     this.#writer ??= newWriter(this.#requestName)
     return format.write(siblings, value, this.#writer, isKept)
   }

@@ -100,7 +100,7 @@ export interface Format<Value> {
   readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /** The bytes of the entry that this page has last deleted here. */
   readonly deleted?: () => Uint8Array | undefined
-  /** If a put of `value` over `siblings` undoes the delete of an expiring entry: that expiry. */
+  /** If a put of `value` over `siblings` undoes a delete: the entry's expiry, or 0 for none. */
   readonly expiryOfUndone?: (siblings: Siblings, value: unknown) => number | undefined
   /** Called at the start of a put, with the caller's very object (`deleted-entries.ts`). */
   readonly notePut?: ((value: unknown) => void) | undefined

@@ -42,7 +42,11 @@ import {
 import { deltaOf, afterPut } from '../../../dynamo/core/versions/puts.ts'
 import { nextInSeries, seriesOf } from '../../../dynamo/core/versions/series.ts'
 import { isExpiryMarker, withExpiryMarkers } from '../../../dynamo/core/versions/expiry-origins.ts'
-import { markersOf, withoutUnreadOrigin } from '../../../dynamo/core/versions/put-expiry.ts'
+import {
+  markersOf,
+  withOpenCuts,
+  withoutUnreadOrigin
+} from '../../../dynamo/core/versions/put-expiry.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
@@ -371,7 +375,10 @@ export class OutboxEntry implements Write {
   }
 
   get #expiryMarkers(): readonly SupersededWrite[] {
-    return markersOf(this.seen.writes, this.request, this.expiresAtMs)
+    const { seen, value, request, expiresAtMs } = this
+    // The tombstone of a move has an `expiresAtMs`. Its entry has not ended, but lives elsewhere.
+    const isDelete = value === undefined && expiresAtMs === 0
+    return markersOf(isDelete ? withOpenCuts(seen.writes) : seen.writes, request, expiresAtMs)
   }
 
   /** Remembers the dot under which the owners' record has this write, if it is still waiting. */

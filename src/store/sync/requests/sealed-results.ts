@@ -71,8 +71,7 @@ export function expiryIntentOf(
   { omitsExpiry, expiresAtMs }: CheckedRequestOptions,
   otherwise: 'kept' | 'none'
 ): ExpiryIntent {
-  if (omitsExpiry === true) return 'omitted'
-  return expiresAtMs === undefined ? otherwise : 'named'
+  return omitsExpiry ?? (expiresAtMs === undefined ? otherwise : 'named')
 }
 
 /** The present wall time by the servers' clocks. */

@@ -128,7 +128,7 @@ export interface PlannedWrite extends WritePlan {
   readonly isMergedByReaders?: boolean
   /** Only for a write that changes no value (`dynamo/core/versions/rewrites.ts`). */
   readonly yieldsTo?: YieldsTo | undefined
-  /** For a write of a batch, whose call has no expiry in its options. */
+  /** For an undo, and for a write of a batch, whose call has no expiry in its options. */
   readonly expiryIntent?: ExpiryIntent | undefined
 }
 
@@ -310,10 +310,11 @@ export class Updates {
   }
 
   /** The context that a write sends. */
-  #seenBy({ seen, value, expiresAtMs }: PlannedWrite, request: CheckedRequestOptions): Seen {
-    return value === undefined
-      ? seenForPut(this.#run, seen, 0, 'none')
-      : seenForPut(this.#run, seen, expiresAtMs, expiryIntentOf(request, 'kept'))
+  #seenBy(write: PlannedWrite, request: CheckedRequestOptions): Seen {
+    const { seen, value, expiresAtMs, expiryIntent } = write
+    if (value === undefined) return seen
+    const intent = expiryIntentOf(request, 'kept')
+    return seenForPut(this.#run, seen, expiresAtMs, (intent !== 'named' && expiryIntent) || intent)
   }
 
   /**

@@ -182,6 +182,65 @@ describe('Ada adds an expiry to a door code, while Ben is offline', () => {
   })
 })
 
+const deletes: Record<Kind, (peer: Peer, id: string) => Promise<unknown>> = {
+  records: (peer, id) => records(peer).delete(id),
+  values: async (peer, id) => values(peer).delete(id, (await values(peer).get(id)).context)
+}
+
+describe.each(topologies)('in %s, beside a delete and a put of the same id', topology => {
+  test.each([0, 1])('a named expiry holds (device %d is back first)', async first => {
+    const { cluster, devices, setOnline, shown, second } = await scene(topology)
+    const [ada, ben] = devices
+    const soon = second(600)
+    const cases = (['records', 'values'] as const).flatMap(kind =>
+      [...puts[kind], ...updates[kind]].flatMap((call, at) =>
+        [
+          { anewBy: ada, byAda: soon, expiresAt: soon },
+          { anewBy: ada, old: second(900), byAda: soon, expiresAt: soon },
+          { anewBy: ada, byAda: soon, byBen: Infinity },
+          { anewBy: ben, isUndo: true, byAda: soon, expiresAt: soon },
+          { anewBy: ben, isUndo: true, byAda: soon, byBen: Infinity }
+        ].map((each, number) => ({ ...each, kind, call, id: `${at} ${number}` }))
+      )
+    )
+    for (const { kind, id, old } of cases)
+      for (const note of ['draft', 'code'])
+        await cluster.ask(ada, peer =>
+          (updates[kind][0] as Write)(peer, id, note, { expiresAt: old })
+        )
+    await cluster.run(5000)
+    await setOnline(false, ada, ben)
+    for (const { kind, id, call, anewBy, isUndo, byAda, byBen } of cases)
+      for (const device of [ada, ben])
+        await cluster.ask(device, async peer => {
+          const options = { expiresAt: device === ada ? byAda : byBen }
+          if (device !== anewBy) return (updates[kind][0] as Write)(peer, id, 'edited', options)
+          await deletes[kind](peer, id)
+          return call(peer, id, isUndo ? 'code' : 'next guest', options)
+        })
+    for (const device of first === 0 ? [ada, ben] : [ben, ada]) await setOnline(true, device)
+    for (const { kind, id, expiresAt } of cases)
+      expect(await shown(id, kind), `${kind} ${id}`).toEqual({
+        note: expect.any(String),
+        expiresAt
+      })
+  })
+})
+
+test('a new booking does not end with the deleted code that Ada has given an expiry', async () => {
+  const { cluster, devices, setOnline, write, shown, second, runTo } = await scene('a ring')
+  const [ada, ben] = devices
+  await write(ada, 'code')
+  await cluster.run(2000)
+  await setOnline(false, ben)
+  await write(ada, 'guest', second(60))
+  await cluster.ask(ben, peer => deletes.records(peer, 'door'))
+  await write(ben, 'booking')
+  await setOnline(true, ben)
+  await runTo(second(70))
+  expect(await shown('door')).toEqual({ note: 'booking' })
+})
+
 describe('Ben puts a booking offline, without having read the code that Ada has put', () => {
   async function story(topology: Topology, put: Write, options: Expiry = {}) {
     const played = await scene(topology)
