@@ -16,7 +16,13 @@ import { CodecEntries, type CodecSite, type Copy } from './codec-entries.ts'
 import { entryKey } from './collection-reads.ts'
 import { codecFormat, plain } from './formats.ts'
 import { RepairRights } from './repair-rights.ts'
-import { joinedExpiryMs, unlessRefused, type Repair, type RepairWrite } from './repair.ts'
+import {
+  bringsNaming,
+  joinedExpiryMs,
+  unlessRefused,
+  type Repair,
+  type RepairWrite
+} from './repair.ts'
 
 export type { CodecSite }
 
@@ -86,10 +92,13 @@ export class CodecRepairs {
     const { site, sibling } = stray
     const substitute = this.#substituteFor(stray, home)
     const expiresAtMs = joinedExpiryMs(this.#sites, [...home.site.siblings, sibling])
+    const namesExpiry = bringsNaming(this.#sites, [sibling], home.site.siblings)
     if (substitute === undefined)
-      return this.put(home.site, valueOf(site, sibling), [], expiresAtMs)
-    const keepsExpiry = expiresAtMs === keptExpiryMs(home.site.siblings)
-    return keepsExpiry ? undefined : this.#again(substitute, home.site, expiresAtMs)
+      return { ...this.put(home.site, valueOf(site, sibling), [], expiresAtMs), namesExpiry }
+    const keepsExpiry = !namesExpiry && expiresAtMs === keptExpiryMs(home.site.siblings)
+    return keepsExpiry
+      ? undefined
+      : { ...this.#again(substitute, home.site, expiresAtMs), namesExpiry }
   }
 
   /** The latest value at the home that equals the stray, or wins over it. */

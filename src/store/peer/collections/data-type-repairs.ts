@@ -42,6 +42,7 @@ import { dataTypeFormat, plain } from './formats.ts'
 import { storeFor } from './moved-value.ts'
 import { hasMissed, movesFrom, RepairRights, type KnownMove } from './repair-rights.ts'
 import {
+  bringsNaming,
   joinedExpiryMs,
   unlessRefused,
   type Repair,
@@ -214,6 +215,7 @@ export class DataTypeRepairs {
 
   /** False if one of these edits has named an expiry that the home still lacks. */
   keepsExpiry(home: Replica, edits: Siblings): boolean {
+    if (bringsNaming(this.#sites, edits, home.siblings)) return false
     return joinedExpiryMs(this.#sites, [...home.siblings, ...edits]) === keptExpiryMs(home.siblings)
   }
 
@@ -225,7 +227,8 @@ export class DataTypeRepairs {
     const inner = { ...dataTypeFormat(options), write: () => encodeStore(store) }
     const format = collections.formats(list, options, () => inner)(path[1], expiresAtMs || Infinity)
     const value = format.write(replaces, undefined, editor.writer(entryKey(...path), false))
-    return { site, replaces, value, expiresAtMs }
+    const namesExpiry = bringsNaming(this.#sites, brought, replaces)
+    return { site, replaces, value, expiresAtMs, namesExpiry }
   }
 }
 

@@ -7,7 +7,12 @@
  * the write that is planned. `repair-rights.ts` says which repairs a device may make.
  */
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
-import { afterCuts } from '../../../dynamo/core/versions/expiry-origins.ts'
+import {
+  afterCuts,
+  cutTag,
+  markerIds,
+  originOf
+} from '../../../dynamo/core/versions/expiry-origins.ts'
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
@@ -44,6 +49,8 @@ export interface RepairWrite {
   /** Only for the put of a move, in place of `value`: gets the request id of the delete before it. */
   readonly valueAfterMove?: (moveId: string) => Uint8Array | undefined
   readonly expiresAtMs?: number
+  /** True if the write passes on a naming of its expiry ({@link bringsNaming}). */
+  readonly namesExpiry?: boolean
   /** Only for a delete: where the entry is now. The delete leaves the traces of a move. */
   readonly movesTo?: EntryPath
   /** With a codec: the request id of a value of this entry at `movesTo`. */
@@ -94,4 +101,22 @@ export function joinedExpiryMs(
       expiresAt: stored[at] ? afterCuts(stored[at], known).expiresAtMs : expiresAt
     }))
   )
+}
+
+/**
+ * True if a writer of `brought` has named an expiry in place of the one that the values at `home`
+ * still have. That counts even if the time is the same. Ben confirms a booking by naming `Infinity`
+ * beside Ada's move, and the expiry that Cleo names offline at the new key must not delete it.
+ */
+export function bringsNaming(
+  sites: readonly Site<object>[],
+  brought: readonly SiblingInfo[],
+  home: readonly SiblingInfo[]
+): boolean {
+  const storedOf = (siblings: readonly SiblingInfo[]): readonly Sibling[] =>
+    siblings.flatMap(each => sites.flatMap(site => (each.value && storedAs(site, each)) ?? []))
+  const markers = storedOf(brought).flatMap(({ superseded }) => superseded)
+  const isCut = (value: Sibling): boolean => markerIds(markers, cutTag + originOf(value)).length > 0
+  const values = storedOf(home)
+  return values.length > 0 && values.every(isCut)
 }

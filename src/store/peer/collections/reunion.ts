@@ -289,6 +289,7 @@ export class Reunion {
       return {
         isMove: true,
         expiresAtMs,
+        expiryIntent: write.namesExpiry ? 'named' : undefined,
         valueAfter: (siblings, round) => {
           isOutOfDate ||= siblings.filter(isReplaced).length < replaces.length
           // The delete of a move is computed before its put, and must not be made without it.

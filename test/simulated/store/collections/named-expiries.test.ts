@@ -316,3 +316,46 @@ describe.each(['a group', 'clients'] as const)('in %s, beside a move', topology 
     }
   })
 })
+
+describe.each(topologies)('in %s, Ben changes only the expiry beside a move', topology => {
+  test.each([0, 1])('it holds at the new key (device %d is back first)', async first => {
+    const { cluster, devices, setOnline, shown, second, runTo } = await scene(topology)
+    const [ada, ben, cleo] = devices
+    const [soon, later] = [second(200), second(900)]
+    const cases = (['records', 'values'] as const).flatMap(kind =>
+      [
+        { old: soon, byBen: later, expiresAt: later },
+        { old: soon, byBen: Infinity },
+        { byBen: later, expiresAt: later },
+        { old: second(2000), byBen: later, expiresAt: later },
+        // Cleo has the moved entry, and names her expiry without having seen Ben's confirmation.
+        { byBen: Infinity, byCleo: soon },
+        { old: later, byBen: later, byCleo: soon, expiresAt: later }
+      ].map((each, at) => ({ ...each, kind, update: updates[kind][0] as Write, id: `${at}` }))
+    )
+    for (const { update, id, old } of cases)
+      await cluster.ask(ada, peer => update(peer, id, 'code', { expiresAt: old }))
+    await cluster.run(5000)
+    await setOnline(false, ben, ...(first === 0 ? [] : [ada]))
+    for (const { update, kind, id, byBen } of cases) {
+      await cluster.ask(ada, peer => moveEntry(collections[kind](peer), id, { newId: `to ${id}` }))
+      await cluster.ask(ben, peer => update(peer, id, 'code', { expiresAt: byBen }))
+    }
+    const nameAtNewKey = async (device: PeerId): Promise<void> => {
+      for (const { update, id, byCleo: expiresAt } of cases)
+        if (expiresAt)
+          await cluster.ask(device, peer => update(peer, `to ${id}`, 'code', { expiresAt }))
+    }
+    if (first === 0) {
+      await cluster.run(5000)
+      await setOnline(false, cleo)
+      await nameAtNewKey(cleo)
+    } else await nameAtNewKey(ada)
+    for (const device of [ben, ada, cleo]) await setOnline(true, device)
+    await runTo(second(230))
+    for (const { kind, id, expiresAt } of cases) {
+      expect(await shown(id, kind), `${kind} ${id}`).toEqual({})
+      expect(await shown(`to ${id}`, kind), `${kind} ${id}`).toEqual({ note: 'code', expiresAt })
+    }
+  })
+})
