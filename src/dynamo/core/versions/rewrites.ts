@@ -23,7 +23,8 @@ import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
 import { requestOf, type RequestId } from '../identifiers.ts'
-import { maximalSiblings, type Sibling, type StoredRecord } from './record.ts'
+import { isExpiryMarker } from './expiry-origins.ts'
+import { maximalSiblings, type Sibling, type StoredRecord, type SupersededWrite } from './record.ts'
 
 /**
  * What a rewrite gives way to. That of a data type merges with a concurrent edit, and does no harm
@@ -104,8 +105,11 @@ function yields(sibling: Sibling, { restated, yieldsTo }: Rewrite, other: Siblin
  */
 function hasSeenDelete(other: Sibling, rewrite: Sibling): boolean {
   return other.superseded.some(
-    ({ request }) =>
-      request === requestOf(request, undefined) &&
-      !rewrite.superseded.some(write => write.request === request)
+    write => namesDelete(write) && !rewrite.superseded.some(seen => seen.request === write.request)
   )
+}
+
+/** The id of a delete ends in zeros. So does the marker of an expiry at a round time. */
+export function namesDelete(write: SupersededWrite): boolean {
+  return write.request === requestOf(write.request, undefined) && !isExpiryMarker(write)
 }

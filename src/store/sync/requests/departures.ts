@@ -38,7 +38,7 @@ import { isUnreadPut } from '../../../dynamo/core/versions/put-expiry.ts'
 import type { PlannedWrite } from './update.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { codecMovesIn } from '../../../dynamo/core/codec-moves.ts'
-import { requestOf } from '../../../dynamo/core/identifiers.ts'
+import { namesDelete } from '../../../dynamo/core/versions/rewrites.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { textOf, utf8 } from '../../support/text.ts'
@@ -183,9 +183,8 @@ export function reportContestedMove(
  * then used its id again. Her new entry has replaced the tombstone, and keeps only its request id.
  */
 function hasMissedDelete(edit: Sibling, other: Sibling): boolean {
-  const isUnseenDelete = ({ request }: SupersededWrite): boolean =>
-    request === requestOf(request, undefined) &&
-    edit.superseded.every(seen => seen.request !== request)
+  const isUnseenDelete = (write: SupersededWrite): boolean =>
+    namesDelete(write) && edit.superseded.every(seen => seen.request !== write.request)
   return other.superseded.some(isUnseenDelete)
 }
 

@@ -19,6 +19,7 @@ import {
   type Seen,
   type WholeRecord
 } from '../../../../src/dynamo/core/versions/record.ts'
+import { namesDelete } from '../../../../src/dynamo/core/versions/rewrites.ts'
 import { sourcesOfRelease } from '../../../setup/release-sources.ts'
 
 const wallMs = 1_700_000_000_000
@@ -55,6 +56,13 @@ const created = write(emptyRecord, '1')
 
 test('a new entry without an expiry stores no marker', () => {
   expect(created.siblings[0]?.superseded).toEqual([])
+})
+
+test('a cut at a round time is not taken for a delete', () => {
+  const { siblings } = write(created, 'a', 2 ** 41)
+  const superseded = siblings.flatMap(each => each.superseded)
+  expect(superseded.filter(({ request }) => request.endsWith('00000000'))).toHaveLength(1)
+  expect(superseded.filter(namesDelete)).toEqual([])
 })
 
 test('markers of format 1 are written and read as they were', () => {
