@@ -35,7 +35,6 @@ import {
   withExpiryMarkers
 } from '../../../dynamo/core/versions/expiry-origins.ts'
 import { isUnreadPut } from '../../../dynamo/core/versions/put-expiry.ts'
-import type { PlannedWrite } from './update.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { codecMovesIn } from '../../../dynamo/core/codec-moves.ts'
 import { namesDelete } from '../../../dynamo/core/versions/rewrites.ts'
@@ -146,7 +145,10 @@ export function addressValue(
  * (`dynamo/core/versions/expiry-origins.ts`). A repair can then tell whether Ben's late edit has
  * only kept an expiry that Ada has replaced since, or has named one of its own.
  */
-export function withOriginsOf(source: Seen | undefined, put: PlannedWrite): PlannedWrite {
+export function withOriginsOf<Put extends { readonly seen: Seen }>(
+  source: Seen | undefined,
+  put: Put
+): Put {
   // The origin of an unsent creation is never stored.
   if (source === undefined || isUnreadPut(source)) return put
   const { context, writes } = put.seen
