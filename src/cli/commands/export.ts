@@ -107,7 +107,8 @@ export const exportCommand: Command = {
     // Without a file, standard output has the entries, so the report goes to standard error.
     if (file === undefined) terminal.note(report)
     else await terminal.print(report)
-    return exitCode.ok
+    // A script must not take a table that lacks entries for the whole list.
+    return counts.leftOut === undefined ? exitCode.ok : exitCode.usage
   }
 }
 

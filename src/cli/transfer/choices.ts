@@ -26,6 +26,7 @@ export interface ImportChoices extends FileChoices {
   readonly skipsUnknown: boolean
   readonly kinds: ReadonlyMap<string, Kind>
   readonly rounds: boolean
+  readonly fillsDefaults: boolean
   readonly dates: DateOrder | undefined
   readonly timeZone: Intl.DateTimeFormat | undefined
   readonly encoding: string | undefined
@@ -62,6 +63,10 @@ export const importFlags: Flags = {
   round: {
     kind: 'switch',
     help: 'Round a number that has too many digits, or a fraction in a field of integers. Take a number that a spreadsheet has rounded.'
+  },
+  'fill-defaults': {
+    kind: 'switch',
+    help: "Store the field's default for a null, and for an empty cell in a field of number()."
   },
   decimal: { kind: 'text', value: 'MARK', help: 'point or comma, for a number like 1.234.' },
   dates: {
@@ -114,6 +119,7 @@ export function importChoicesOf(invocation: Invocation): ImportChoices {
       pairsOf(invocation, 'type').map(([column, kind]) => [column, oneOf('type', kind, kinds)])
     ),
     rounds: invocation.switch('round'),
+    fillsDefaults: invocation.switch('fill-defaults'),
     dates: chosen(invocation, 'dates', ['day-first', 'month-first']),
     timeZone: known(
       invocation,

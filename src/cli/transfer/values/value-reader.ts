@@ -44,7 +44,9 @@ interface Cell extends Target {
   readonly isNumber?: boolean
 }
 
-type Choices = Partial<Pick<ImportChoices, 'decimal' | 'dates' | 'timeZone' | 'rounds'>>
+type Choices = Partial<
+  Pick<ImportChoices, 'decimal' | 'dates' | 'timeZone' | 'rounds' | 'fillsDefaults'>
+>
 
 /** A spreadsheet writes its booleans in the language of its user. */
 const trueWords = /^(true|t|yes|y|1|x|checked|wahr|ja|vrai|oui|verdadero|sí|vero|waar|verdadeiro)$/i
@@ -84,7 +86,7 @@ export class ValueReader {
     const { column, field, kind } = target
     const fits = (): boolean =>
       target.isForeign === true ? field.expects(input) : field.takes(input)
-    if (input === null) return fits() ? null : field.empty
+    if (input === null) return fits() ? null : this.#missing({ ...target, text: 'null' })
     const isLong = input instanceof LongNumber
     if (kind === undefined && !isLong && fits()) return input
     const digits = digitsOf(input)
@@ -140,7 +142,10 @@ export class ValueReader {
     const isText =
       kind === 'text' || (kind === undefined && defaultType === 'string' && field.takes(text))
     if (text !== '' && isText) return this.#text(cell)
-    if (text.trim() === '') return field.empty
+    // An empty cell is how a table says "no text", "no tick" or "none counted". But a temperature
+    // that was not measured is not 0.
+    const isMeasure = defaultType === 'number' && field.type?.needsDots === false
+    if (text.trim() === '') return isMeasure ? this.#missing(cell) : field.empty
     if (kind === 'date') return this.#date(cell)
     if (kind === 'json') return this.#json(cell)
     if (kind === 'number') return this.#number(cell)
@@ -149,6 +154,19 @@ export class ValueReader {
     if (readings?.size) return this.#number(cell, readings)
     if (defaultType === 'boolean' && isFlag(text)) return flagOf(cell)
     return field.expects(text) ? this.#textUnlessAmbiguous(cell) : this.#converted(cell)
+  }
+
+  /**
+   * Handles a cell that says "no value", where the field cannot say that. A codec's entry just
+   * leaves the field out. A data type would store its default, which nobody has entered.
+   */
+  #missing(cell: Cell): unknown {
+    const { field } = cell
+    if (field.type === undefined || this.#choices.fillsDefaults === true) return field.empty
+    throw misread(
+      cell,
+      `is no value that its field can have; fill it in, or store the default ${JSON.stringify(field.fallback)} with --fill-defaults`
+    )
   }
 
   /** Takes the text as it is, and notes its column in `datesAsText` if it looks like a date. */
@@ -182,7 +200,7 @@ export class ValueReader {
     const { field, column } = cell
     const text = cell.text.trim()
     const defaultType = typeof field.fallback
-    if (nullWords.test(text)) return field.expects(null) ? null : field.empty
+    if (nullWords.test(text)) return field.expects(null) ? null : this.#missing(cell)
     if (Array.isArray(field.fallback) && !text.startsWith('[')) return wordsOf(cell)
     if (defaultType !== 'string' && jsonStart.test(text)) return this.#json(cell)
     const date = writtenDate(text)

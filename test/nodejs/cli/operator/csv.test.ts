@@ -61,7 +61,7 @@ test('a table comes in as people save it', async () => {
     german.replaceAll(';', '\t'),
     'id, title, price, done\ra, "Müller, ""5 €""\r\nBad", "1,234.5", yes\r007, "b ", , 0'
   ])
-    expect(await imported(form)).toMatchObject({
+    expect(await imported(form, '--fill-defaults')).toMatchObject({
       a: { title: 'Müller, "5 €"\r\nBad', price: 1234.5, done: true },
       '007': { title: 'b ', price: 0, done: false }
     })
@@ -223,7 +223,7 @@ test('the exports of MongoDB, Supabase, Firestore and Convex come in', async () 
     ],
     [
       `[{"id":${id},"title":null,"unit":null,"visits":null,"done":"","price":"1.1250","made_ms":"2027-01-15T08:00:00.123456+00:00"}]`,
-      ''
+      '--fill-defaults'
     ],
     [
       `id,price,made_ms,tags,done\n${id},1.125,2027-01-15 09:00:00.123456+01,{},f`,
@@ -303,9 +303,20 @@ test('without defineModel, a missing team is refused too, and an export is JSON 
   expect(JSON.parse(await readFile(join(folder, 'old.csv'), 'utf8'))).toMatchObject({ id: 'a' })
 })
 
-test('a null in an export stays, where that of a plain row gives the default', async () => {
+test.each(['{"id":1,"price":null}', 'id,price\n1,NULL', 'id,title,price\n1,a,'])(
+  'a missing number in %j does not become 0 unasked',
+  async file => {
+    const { imported } = await firm()
+    expect(await imported(file)).toContain('--fill-defaults')
+    expect(await imported(file, '--fill-defaults')).toMatchObject({ 1: { price: 0 } })
+  }
+)
+
+test('a null in an export stays, where that of a plain row may give the default', async () => {
   const { imported } = await firm()
-  expect(await imported('{"id":1,"value":{"unit":null}}\n{"id":2,"unit":null}')).toMatchObject({
+  expect(
+    await imported('{"id":1,"value":{"unit":null}}\n{"id":2,"unit":null}', '--fill-defaults')
+  ).toMatchObject({
     1: { unit: null },
     2: { unit: 'h' }
   })
@@ -370,10 +381,8 @@ test('an exported table runs no formula, and comes back as it was', async () => 
     'some values in "title", "unit"'
   )
   await peer.put(['raw', 'a'], null, Uint8Array.of(255))
-  expect(await ok('export', 'raw.csv', '--format', 'csv', '--list', 'raw')).toMatchObject({
-    entries: 0,
-    leftOut: 1
-  })
+  const short = await run(['export', 'raw.csv', '--format', 'csv', '--list', 'raw', '--json'])
+  expect([short.code, JSON.parse(short.text)]).toMatchObject([64, { entries: 0, leftOut: 1 }])
 })
 
 test('the apostrophes against formulas can be taken off any text', async () => {
