@@ -10,7 +10,7 @@ import { restartWithSmallYoungHeap } from './young-heap.ts'
 const problem = nodeVersionProblem()
 if (problem === undefined) {
   const [, , command, ...words] = process.argv
-  const keepsMailboxes = command === 'relay' && words.some(word => word.startsWith('--mailboxes'))
+  const keepsMailboxes = command === 'relay' && !words.includes('--no-mailboxes')
   // These commands run for long, and save memory with a smaller young generation in V8's heap.
   if (command === 'start' || keepsMailboxes) restartWithSmallYoungHeap()
   // The compile cache speeds up later starts. Deno lacks `enableCompileCache`, and a static import

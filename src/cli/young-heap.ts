@@ -3,7 +3,7 @@
  * 64 MB, which a server then keeps for good. With 16 MB, which is two semi-spaces of 8 MB, a server
  * needs hardly more CPU time.
  *
- * V8 takes that size only at its start. So `dynamesh start` and `dynamesh relay --mailboxes`
+ * V8 takes that size only at its start. So `dynamesh start` and `dynamesh relay`
  * replace their own process with one that has the flag. The process id, the standard streams and
  * the environment stay.
  */

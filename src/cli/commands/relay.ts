@@ -46,7 +46,7 @@ const mailboxLimitHelp: Readonly<Record<keyof MailboxLimits, string>> = {
   addressStoredBytesMax: 'Bytes in the mailboxes of one address.',
   mailboxesMax: 'Mailboxes in all.',
   addressMailboxesMax: 'Mailboxes of one address.',
-  idleDaysMax: 'Days for which an unused mailbox is kept.'
+  idleDaysMax: 'Days after which an unused mailbox is deleted, even if space is not short.'
 }
 const pushLimitHelp: Readonly<Record<keyof PushLimits, string>> = {
   mailboxSubscriptionsMax: 'Subscribed devices of one mailbox.',
@@ -66,6 +66,8 @@ const fileLimitHelp: Readonly<Record<keyof FileLimits, string>> = {
  */
 const filesPrefix = 'files-'
 
+const mailboxFolderDefault = 'mailboxes'
+
 const flagName = (limit: string): string => limit.replace(/[A-Z]/g, '-$&').toLowerCase()
 
 function limitFlags<Name extends string>(
@@ -74,7 +76,7 @@ function limitFlags<Name extends string>(
   prefix = ''
 ): Record<string, Flag> {
   const flagOf = (limit: Name): Flag => {
-    const help = `${helps[limit]} Default: ${defaults[limit]}.`
+    const help = `${helps[limit]} Default: ${defaults[limit] === Infinity ? 'no limit' : defaults[limit]}.`
     return { kind: 'integer', value: 'N', min: 1, max: Number.MAX_SAFE_INTEGER, help }
   }
   const limits = Object.keys(helps) as Name[]
@@ -93,8 +95,6 @@ function givenLimits(
 }
 
 function pushOf(invocation: Invocation): RelayPushOptions | undefined {
-  if (invocation.switch('push') && !invocation.has('mailboxes'))
-    throw usageError('--push needs --mailboxes.')
   if (invocation.switch('push'))
     return {
       services: invocation.has('push-service') ? invocation.list('push-service') : undefined,
@@ -109,8 +109,6 @@ function pushOf(invocation: Invocation): RelayPushOptions | undefined {
 
 function filesOf(invocation: Invocation): RelayFileOptions | undefined {
   const limits = givenLimits(invocation, fileLimitHelp, filesPrefix)
-  if (invocation.switch('files') && !invocation.has('mailboxes'))
-    throw usageError('--files needs --mailboxes.')
   if (invocation.switch('files')) return { limits }
   const [limit] = Object.keys(limits)
   if (limit === undefined) return undefined
@@ -118,21 +116,21 @@ function filesOf(invocation: Invocation): RelayFileOptions | undefined {
 }
 
 function mailboxesOf(invocation: Invocation, terminal: Terminal): RelayMailboxOptions | undefined {
-  const storage = invocation.text('mailboxes')
   const limits = givenLimits(invocation, mailboxLimitHelp)
   const push = pushOf(invocation)
   const files = filesOf(invocation)
-  if (storage !== undefined)
+  if (!invocation.switch('no-mailboxes'))
     return {
-      storage,
+      storage: invocation.text('mailboxes') ?? mailboxFolderDefault,
       limits,
       files,
       push,
       onError: ({ message }) => terminal.note(`warning: ${message}`)
     }
-  const [limit] = Object.keys(limits)
-  if (limit === undefined) return undefined
-  throw usageError(`--${flagName(limit)} needs --mailboxes.`)
+  const flags = ['mailboxes', 'files', 'push', ...Object.keys(limits).map(flagName)]
+  const given = flags.find(flag => invocation.has(flag))
+  if (given === undefined) return undefined
+  throw usageError(`--${given} needs mailboxes, so leave out --no-mailboxes.`)
 }
 
 /**
@@ -166,9 +164,9 @@ export const relayCommand: Command = {
   name: 'relay',
   summary: 'Run a relay, at which browsers find each other.',
   description: [
-    'Introduces the peers of a cluster to each other, and forwards their encrypted traffic where WebRTC fails. One relay serves any number of clusters. It has no secret, and stores nothing without --mailboxes.',
-    'With --mailboxes, an edit waits here, encrypted, for members who are offline. A bucket takes its key from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and its place from AWS_REGION or AWS_ENDPOINT_URL.',
-    'One port has the WebSockets, /health and /metrics. For https pages, put a proxy with a certificate in front of it, and give the URL of that proxy to the peers in their option relays.'
+    'Introduces the peers of a cluster to each other, and forwards their encrypted traffic where WebRTC fails. One relay serves any number of clusters. It has no secret.',
+    'An edit waits here, encrypted, in a mailbox, for members who are offline. A bucket takes its key from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and its place from AWS_REGION or AWS_ENDPOINT_URL.',
+    'One port has the WebSockets and /health, and for this machine /metrics. For https pages, put a proxy with a certificate in front of it, and give the URL of that proxy to the peers in their option relays.'
   ],
   arguments: [],
   flags: {
@@ -195,7 +193,7 @@ export const relayCommand: Command = {
       value: 'PORT',
       min: 0,
       max: 65_535,
-      help: 'Serve /metrics on this port, and not on the public one; 0 takes a free one. Default: none.'
+      help: 'Serve /metrics on this port, and not on that of the relay; 0 takes a free one. Default: none.'
     },
     'metrics-host': {
       kind: 'text',
@@ -206,12 +204,16 @@ export const relayCommand: Command = {
     mailboxes: {
       kind: 'text',
       value: 'PLACE',
-      help: 'Keep mailboxes in this folder, or in s3://BUCKET/FOLDER. Default: none.'
+      help: `Keep mailboxes in this folder, or in s3://BUCKET/FOLDER. Default: ${mailboxFolderDefault}.`
+    },
+    'no-mailboxes': {
+      kind: 'switch',
+      help: 'Store nothing, so that edits travel only between members who are online together.'
     },
     ...limitFlags(mailboxLimitHelp, mailboxLimitDefaults),
-    files: { kind: 'switch', help: "Keep the groups' files, encrypted. It needs --mailboxes." },
+    files: { kind: 'switch', help: "Keep the groups' files, encrypted." },
     ...limitFlags(fileLimitHelp, fileLimitDefaults, filesPrefix),
-    push: { kind: 'switch', help: "Send the groups' notices as Web Push. It needs --mailboxes." },
+    push: { kind: 'switch', help: "Send the groups' notices as Web Push." },
     'push-service': {
       kind: 'list',
       value: 'HOST',
@@ -228,9 +230,9 @@ export const relayCommand: Command = {
   examples: [
     ['dynamesh relay', 'for this machine, or behind a proxy on it'],
     ['dynamesh relay --origin https://lists.example', 'only for the pages of one site'],
-    ['dynamesh relay --mailboxes ./mailboxes', 'edits wait for members who are offline'],
-    ['dynamesh relay --mailboxes ./mailboxes --files', 'photos wait there too'],
-    ['dynamesh relay --mailboxes ./mailboxes --push', 'closed apps hear of news too']
+    ['dynamesh relay --mailboxes s3://lists/relay', 'edits wait in a bucket'],
+    ['dynamesh relay --files', 'photos wait at the relay too'],
+    ['dynamesh relay --push', 'closed apps hear of news too']
   ],
   run: async (invocation, terminal) => {
     await checkMetricsPort(invocation)
@@ -243,8 +245,8 @@ export const relayCommand: Command = {
       proxies: invocation.has('proxy') ? invocation.list('proxy') : undefined,
       limits: givenLimits(invocation, limitHelp),
       mailboxes: mailboxesOf(invocation, terminal),
-      // With `--metrics-port`, `/metrics` is taken off the relay's public port.
-      metrics: !invocation.has('metrics-port'),
+      // With `--metrics-port`, `/metrics` is taken off the relay's own port.
+      metrics: invocation.has('metrics-port') ? false : undefined,
       onWarning: warn
     })
     let metricsPort: MetricsPort | undefined

@@ -26,7 +26,7 @@ import { checkAppend } from './append-rule.ts'
 import { epochOf, type Claim } from './claim.ts'
 import { Garbage } from './garbage.ts'
 import { IdleDays } from './idle-days.ts'
-import type { MailboxLimits } from './limits.ts'
+import { evictableAfterDays, type MailboxLimits } from './limits.ts'
 import { committedLabels, labelOf, nameIn, pathOf } from './objects.ts'
 import { scan, segmentIn, stampIn, withTrailer } from './objects.ts'
 import { Quotas, usageOf, usageOfNames, type Shortage } from './quotas.ts'
@@ -135,11 +135,15 @@ export class Catalog {
       wallMs,
       ids.map(id => this.#headStamp(id))
     )
+    const idleDaysOf = (id: string): number => this.#idleDays.of(this.#headStamp(id))
     const isExpired = (id: string): boolean =>
-      this.#idleDays.of(this.#headStamp(id)) > this.#limits.idleDaysMax
-    for (const id of ids.filter(isExpired))
+      idleDaysOf(id) > this.#limits.idleDaysMax ||
+      (idleDaysOf(id) > evictableAfterDays &&
+        this.#quotas.isSpaceShort(usageOf(this.#labelsOf(id)).payer))
+    for (const id of ids.filter(isExpired).sort((a, b) => idleDaysOf(b) - idleDaysOf(a)))
       await this.#changes.run(id, async () => {
-        // A member may have used the mailbox during the wait for the mutex.
+        // The mailboxes before this one may have freed enough. Or a member has used this one during
+        // the wait for the mutex.
         if (isExpired(id)) await this.#empty(id, 'expired')
       })
     await this.#garbage.retry()

@@ -34,8 +34,10 @@ export interface MailboxLimits {
    * A mailbox is deleted when nobody has read or written it for more than this many days. On
    * Node.js, the relay counts one day whenever it sees its date change, however far the date has
    * moved. So a wrong clock or a long outage ages a mailbox by only a day or two. A Cloudflare
-   * Worker counts calendar days.
-   * @default 180
+   * Worker counts calendar days. Whatever this says, a mailbox that has been idle for 180 days goes
+   * when space is short: when the relay, or the address that it counts for, has used four fifths of
+   * a quota. On Node.js, the longest idle goes first.
+   * @default no limit
    */
   readonly idleDaysMax: number
 }
@@ -46,5 +48,11 @@ export const mailboxLimitDefaults: MailboxLimits = {
   addressStoredBytesMax: 256 * 2 ** 20,
   mailboxesMax: 16_384,
   addressMailboxesMax: 256,
-  idleDaysMax: 180
+  idleDaysMax: Infinity
 }
+
+/**
+ * After this many idle days, a mailbox may be deleted to make space. A younger one never is, or a
+ * stranger who fills the relay could push out the groups that are in use.
+ */
+export const evictableAfterDays = 180

@@ -154,6 +154,24 @@ function describe(limits: MailboxLimits, quota: Quota, freeBytes: number): Short
   return { reason: quota, freeBytes, message }
 }
 
+/** Space is short once this share of a quota is used, so that it is freed before an append fails. */
+const shortShare = 0.8
+
+/** True if space is short in a quota that this payer's mailboxes count for. */
+export function isSpaceShort(
+  limits: MailboxLimits,
+  totalsOf: (payer: string) => Totals,
+  payer: string
+): boolean {
+  const [all, own] = [totalsOf(everybody), totalsOf(payer)]
+  return (
+    all.bytes > shortShare * limits.storedBytesMax ||
+    all.mailboxes > shortShare * limits.mailboxesMax ||
+    own.bytes > shortShare * limits.addressStoredBytesMax ||
+    own.mailboxes > shortShare * limits.addressMailboxesMax
+  )
+}
+
 /** Keeps the totals in memory, for a relay that has all its mailboxes in one process. */
 export class Quotas {
   readonly #limits: MailboxLimits
@@ -176,13 +194,21 @@ export class Quotas {
   check(change: UsageChange): QuotaVerdict {
     const { before } = change
     const others: OtherMailboxes = payer => {
-      const mailboxes = this.#mailboxesByPayer.get(payer) ?? 0
-      const bytes = this.#bytesByPayer.get(payer) ?? 0
+      const { mailboxes, bytes } = this.#totalsOf(payer)
       const includesThisMailbox = before.segments > 0 && countsToward(payer, before.payer)
       if (!includesThisMailbox) return { mailboxes, bytes }
       return { mailboxes: mailboxes - 1, bytes: bytes - storedBytesOf(before) }
     }
     return checkQuotas(this.#limits, others, change)
+  }
+
+  isSpaceShort(payer: string): boolean {
+    return isSpaceShort(this.#limits, each => this.#totalsOf(each), payer)
+  }
+
+  #totalsOf(payer: string): Totals {
+    const mailboxes = this.#mailboxesByPayer.get(payer) ?? 0
+    return { mailboxes, bytes: this.#bytesByPayer.get(payer) ?? 0 }
   }
 
   #add(usage: Usage, sign: 1 | -1): void {

@@ -13,6 +13,21 @@ export function hostOf({ remoteAddress = '127.0.0.1' }: Socket): string {
   return hostText(addressOf(remoteAddress))
 }
 
+const loopback = /^(127(\.\d+){3}|::1|\[::1\]|localhost)(:\d+)?$/
+const proxyHeaders = ['x-forwarded-for', 'forwarded', 'x-real-ip', 'via']
+
+/**
+ * True if a program on this machine has sent the request. A reverse proxy on this machine connects
+ * from a loopback address too, but adds a header, or passes the site's public name on as `Host`.
+ */
+export function isLocal({ socket, headers }: IncomingMessage): boolean {
+  return (
+    loopback.test(hostOf(socket)) &&
+    loopback.test(headers.host ?? '') &&
+    !proxyHeaders.some(name => name in headers)
+  )
+}
+
 /**
  * Returns a function that gives a request's IPv4 address or IPv6 /64. It trusts `X-Forwarded-For`
  * only from these proxies.

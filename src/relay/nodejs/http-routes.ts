@@ -8,14 +8,17 @@ import { offAnswer } from '../routes/albums/answers.ts'
 import { albumRouteOf, type AlbumRoute } from '../routes/albums/url.ts'
 import { routeOf } from '../routes/mailboxes/url.ts'
 import { headersOf } from '../transport/answers.ts'
+import { isLocal } from './client-address.ts'
 import type { MailboxService } from './mailboxes/service.ts'
+import type { RelaySettings } from './options.ts'
 
 /**
  * Returns the listener for the relay's own port. A proxy may leave its own prefix in the path, so
  * only the end of a path is compared. The exception is `/metrics`, which must match exactly.
  */
 export function portListener(
-  metrics: (() => string) | undefined,
+  metrics: () => string,
+  metricsAccess: RelaySettings['metrics'],
   mailboxes: MailboxService | undefined
 ): RequestListener {
   return (request, response) => {
@@ -27,11 +30,12 @@ export function portListener(
       return mailboxes.serve(route, request, response)
     const [path = ''] = url.split('?', 1)
     if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'Only GET is served.\n')
-    if (path === '/metrics' && metrics !== undefined)
+    const servesMetrics = metricsAccess === 'local' ? isLocal(request) : metricsAccess
+    if (path === '/metrics' && servesMetrics)
       return send(response, 200, metrics(), 'text/plain; version=0.0.4; charset=utf-8')
     if (path.endsWith('/health')) return sendHealth(response, mailboxes)
     if (path.endsWith('/health/storage')) return sendStorageHealth(response, mailboxes)
-    const routes = metrics === undefined ? ' and /health' : ', /health and /metrics'
+    const routes = servesMetrics ? ', /health and /metrics' : ' and /health'
     send(response, 404, `This is a dynamesh relay. It has WebSockets${routes}.\n`)
   }
 }

@@ -55,11 +55,14 @@ export interface RelayOptions {
    * @default none: the relay stores nothing
    */
   readonly mailboxes?: string | RelayMailboxOptions | undefined
-  /** False takes `/metrics` off the relay's port. `relay.metrics()` still has them. @default true */
+  /**
+   * True serves `/metrics` to anybody, and false to nobody. `relay.metrics()` always has them.
+   * @default only to this machine, and not through a proxy
+   */
   readonly metrics?: boolean | undefined
   /**
    * Is told, once for each cause, when requests show a wrong setup: an untrusted proxy, dropped
-   * WebSockets, public metrics, a limit that refuses peers or uploads, or a bucket that ignores
+   * WebSockets, a limit that refuses peers or uploads, or a bucket that ignores
    * `If-None-Match`.
    * @default nobody is told
    */
@@ -74,7 +77,7 @@ export interface RelaySettings extends RelayPolicy {
   readonly path: string
   readonly proxies: readonly string[]
   readonly mailboxes: MailboxSettings | undefined
-  readonly metrics: boolean
+  readonly metrics: boolean | 'local'
   readonly onWarning: RelayOptions['onWarning']
 }
 
@@ -104,7 +107,7 @@ export function relaySettings(options: RelayOptions): RelaySettings {
     path: pathOption(reader),
     origins: isGiven('origins') ? originsOption(reader) : undefined,
     proxies: isGiven('proxies') ? proxiesOption(reader) : ['127.0.0.1', '::1'],
-    metrics: reader.boolean('metrics', true),
+    metrics: isGiven('metrics') ? reader.boolean('metrics', false) : ('local' as const),
     onWarning: reader.get('onWarning') as RelayOptions['onWarning']
   }
   if (isGiven('onWarning') && typeof settings.onWarning !== 'function')

@@ -76,12 +76,7 @@ export class SetupWarnings {
     if (this.#settings.mailboxes === undefined && routeOf(url) !== undefined)
       this.warn(
         'mailbox',
-        'A peer has asked for a mailbox, but this relay keeps none, so edits travel only between members who are online together. Add --mailboxes (the option mailboxes).'
-      )
-    if (url === '/metrics' && this.#settings.metrics && 'x-forwarded-for' in headers)
-      this.warn(
-        'metrics',
-        '/metrics was read through a proxy, so it may be public. Block it there, or move it with --metrics-port (the option metrics).'
+        'A peer has asked for a mailbox, but this relay keeps none, so edits travel only between members who are online together. Leave out --no-mailboxes (in a program, give the option mailboxes).'
       )
   }
 

@@ -58,7 +58,7 @@ export async function startRelay(options: RelayOptions = {}): Promise<Relay> {
   })
   const mailboxes = await mailboxesOf(settings, quota, warnings)
   const metrics = (): string => metricsText(router.counts) + (mailboxes?.metrics() ?? '')
-  const listener = portListener(settings.metrics ? metrics : undefined, mailboxes)
+  const listener = portListener(metrics, settings.metrics, mailboxes)
   const server =
     settings.server ??
     (await openPort(settings, listener)).on('request', request => warnings.checkRequest(request))

@@ -26,7 +26,8 @@ async function start(given: AlbumHostOptions = {}): Promise<AlbumRelay> {
   let [options, skippedMs] = [given, 0]
   const open = async (): Promise<WorkerdRelay> => {
     const { files = {}, ...rest } = options
-    const opened = await worker({ ...rest, files: files && { limits: files } }, folder)
+    const limits = { idleDaysMax: 180, ...rest.limits }
+    const opened = await worker({ ...rest, limits, files: files && { limits: files } }, folder)
     await opened.probe(`skip/${skippedMs}`)
     return opened
   }

@@ -98,7 +98,7 @@ describe('an object that hibernates', () => {
   })
 
   test('sleeps through the pings after an append, and closes the sockets of an expired mailbox', async () => {
-    const relay = await worker()
+    const relay = await worker({ limits: { idleDaysMax: 180 } })
     const { ada, connect, mailbox } = groupAt(relay)
     const { ping, next } = await connect()
     await ada.append(mailbox)
@@ -165,24 +165,36 @@ test('acknowledged segments and the quotas outlast a kill, and a refused strange
   await ada.verify(httpMailbox(relay.url, ada.id, virtualClock()))
 })
 
-test('a mailbox expires unless it is read, gives its quota back, and can be refilled', async () => {
+test('an idle mailbox stays while there is space', async () => {
   const relay = await worker()
   const { ada, mailbox } = groupAt(relay)
-  const pass = async (days: number) => {
-    await relay.probe(`skip/${days * dayMs}`)
-    await relay.probe(`alarm/${ada.id}`)
-  }
   await ada.append(mailbox)
-  for (const days of [179, 179]) {
-    await pass(days)
-    await ada.verify(mailbox)
-  }
-  await pass(181)
-  expect(await mailbox.list('')).toEqual([])
-  expect(await metricsOf(relay)).toEqual({ relay_mailboxes: 0, relay_mailbox_stored_bytes: 0 })
-  ada.names = []
-  expect(await ada.append(mailbox)).toEqual(stored)
+  await relay.probe(`skip/${400 * dayMs}`)
+  await relay.probe(`alarm/${ada.id}`)
+  await ada.verify(mailbox)
 })
+
+test.each([{ idleDaysMax: 180 }, { mailboxesMax: 1 }])(
+  'with %j, a mailbox expires unless it is read, gives its quota back, and can be refilled',
+  async limits => {
+    const relay = await worker({ limits })
+    const { ada, mailbox } = groupAt(relay)
+    const pass = async (days: number) => {
+      await relay.probe(`skip/${days * dayMs}`)
+      await relay.probe(`alarm/${ada.id}`)
+    }
+    await ada.append(mailbox)
+    for (const days of [179, 179]) {
+      await pass(days)
+      await ada.verify(mailbox)
+    }
+    await pass(181)
+    expect(await mailbox.list('')).toEqual([])
+    expect(await metricsOf(relay)).toEqual({ relay_mailboxes: 0, relay_mailbox_stored_bytes: 0 })
+    ada.names = []
+    expect(await ada.append(mailbox)).toEqual(stored)
+  }
+)
 
 test('a group past its appends of a day waits for the next, and no other group does', async () => {
   const relay = await worker({ limits: { mailboxDailyAppendsMax: 1 } })

@@ -27,7 +27,7 @@ export interface Invitation {
 
 const names = ['Ada', 'Ben', 'Cy', 'Dee', 'Eve']
 export const devicesMax = 5
-/** A relay deletes what nobody has used for 180 days. */
+/** A full relay deletes what nobody has used for 180 days. */
 export const daysMax = 170
 /** A relay keeps a released photo for 30 days. */
 export const daysBeyondGrace = 35

@@ -32,7 +32,7 @@ function slowly(client: Socket, server: Socket): void {
 export async function page(): Promise<void> {
   ensurePrograms({ nginx: 'nginx', openssl: 'openssl' })
   const relay = await relayProcess(['--mailboxes', folderUntilExit('mail')])
-  const plain = await relayProcess([])
+  const plain = await relayProcess(['--no-mailboxes'])
   const link = await tcpProxy(Number(new URL(relay.url).port), slowly)
   const [port = 0] = await freePorts('127.0.0.1', 1)
   const locations = ['1m', '10m'].map(

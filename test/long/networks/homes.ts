@@ -65,7 +65,7 @@ const isListening = (port: number): Promise<boolean> =>
   )
 
 async function startRelay(): Promise<Shell> {
-  const started = new Shell('/run', `exec ${dynamesh} relay --port ${relayPort}`)
+  const started = new Shell('/run', `exec ${dynamesh} relay --no-mailboxes --port ${relayPort}`)
   await poll('the relay', () => isListening(relayPort))
   return started
 }

@@ -16,7 +16,7 @@ for (const name of chosen.length > 0 ? chosen : parts.keys()) {
   const limits =
     name === 'crowd' ? ['--address-connections-max', '1000', '--address-topics-max', '200'] : []
   const relay = new RunningProgram(
-    ['relay', '--port', '0', ...limits],
+    ['relay', '--port', '0', '--no-mailboxes', ...limits],
     join(projectFolder, 'dist/cli/main.js'),
     { isTied: true }
   )

@@ -81,10 +81,10 @@ test('a server with a metrics port has request times', async () => {
 })
 
 test('a relay serves the metrics that its page names', async () => {
-  const folder = await temporaryFolder()
+  const cwd = await temporaryFolder()
   const [line = ''] = commandsOf('relay.md', 'Running a relay')
-  const words = line.split(' ').map(word => (word.startsWith('./') ? join(folder, word) : word))
-  const relay = stoppedAfterwards(new RunningProgram([...words, '--port', '0']))
+  const words = [...line.split(' '), '--port', '0']
+  const relay = stoppedAfterwards(new RunningProgram(words, undefined, { cwd }))
   const { url } = await relay.event(({ event }) => event === 'ready')
   const metrics = await (await fetch(new URL('/metrics', String(url)))).text()
   const names = readText('docs/operating/relay.md').match(/(?<=`)\w+_(total|bytes)\b/g) ?? []

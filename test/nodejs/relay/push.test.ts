@@ -78,7 +78,7 @@ test('the subscriptions of a mailbox that is gone are deleted, and those of the 
 })
 
 test.each([
-  [['--push'], '--push needs --mailboxes'],
+  [['--push', '--no-mailboxes'], '--push needs mailboxes'],
   [['--push-contact', 'mailto:ada@example.com'], '--push-contact needs --push']
 ])('dynamesh relay refuses %j', long, async (flags, problem) => {
   const program = new RunningProgram(['relay', '--port', '0', ...flags])

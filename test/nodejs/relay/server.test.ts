@@ -1,6 +1,7 @@
 /** What a relay admits, forwards and refuses. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { readdir } from 'node:fs/promises'
+import { createServer, get, type IncomingMessage } from 'node:http'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { chunkBytesMax, windowBytes } from '../../../src/relay-formats/rendezvous.ts'
@@ -9,6 +10,7 @@ import { startRelay, type RelayOptions } from '../../../src/entry/relay.ts'
 import { relayLimitDefaults } from '../../../src/relay/nodejs/options.ts'
 import { ByteQuota } from '../../../src/relay/limits/byte-quota.ts'
 import { testClock } from '../../setup/network-peers.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { RunningProgram } from '../../setup/processes/program-process.ts'
 import {
   barePeer,
@@ -145,7 +147,7 @@ describe('a wrong setup', () => {
   })
 
   test('on a host, the command names the missing flag, and can keep its metrics private', async () => {
-    const words = ['relay', '--port', '0', '--metrics-port', '0']
+    const words = ['relay', '--port', '0', '--metrics-port', '0', '--no-mailboxes']
     const program = new RunningProgram(words, undefined, { env: { PORT: '10000' } })
     onTestFinished(async () => void (await program.stop()))
     const url = String((await program.event(({ event }) => event === 'ready'))['url'])
@@ -157,13 +159,33 @@ describe('a wrong setup', () => {
   })
 })
 
+test.each<[RelayOptions, Record<string, string>, number]>([
+  [{}, {}, 200],
+  [{}, { 'x-forwarded-for': '198.51.100.1' }, 404],
+  [{}, { host: 'tasks.example' }, 404],
+  [{ metrics: true }, { 'x-forwarded-for': '198.51.100.1' }, 200],
+  [{ metrics: false }, {}, 404]
+])('with %j, /metrics answers the headers %j with %i', async (options, headers, status) => {
+  const { url } = await testRelay(options)
+  const response = await new Promise<IncomingMessage>(resolve =>
+    get(`${url}/metrics`, { headers }, resolve)
+  )
+  expect(response.resume().statusCode).toBe(status)
+})
+
 describe('starting', () => {
   test('the command serves peers, its health and its metrics, and ends at SIGTERM', async () => {
-    const program = new RunningProgram(['relay', '--port', '0', '--topic-peers-max', '2'])
+    const cwd = await temporaryFolder()
+    const words = ['relay', '--port', '0', '--topic-peers-max', '2']
+    const program = new RunningProgram(words, undefined, { cwd })
     onTestFinished(async () => void (await program.stop()))
     const url = String((await program.event(({ event }) => event === 'ready'))['url'])
     await meshed(await networkAt({ url }), await networkAt({ url }))
-    expect(await (await fetch(`${url}/health`)).json()).toMatchObject({ healthy: true })
+    expect(await (await fetch(`${url}/health`)).json()).toMatchObject({
+      healthy: true,
+      mailboxes: true
+    })
+    expect(await readdir(cwd)).toEqual(['mailboxes'])
     expect(await (await fetch(`${url}/metrics`)).text()).toContain(
       '\ndynamesh_relay_connections 2\n'
     )

@@ -49,6 +49,7 @@ export interface Launch {
   readonly nodeFlags?: readonly string[]
   /** Variables beside those of this process. */
   readonly env?: Readonly<Record<string, string>>
+  readonly cwd?: string
   /** Gives the program a channel to this process, so that it stops when this process is gone. */
   readonly isTied?: boolean
   /** Gets every line of both outputs. */
@@ -63,9 +64,10 @@ export class RunningProgram extends WatchedProcess {
   constructor(
     words: readonly string[],
     program: string = mainFile,
-    { nodeFlags = [], env, isTied, onLine }: Launch = {}
+    { nodeFlags = [], env, cwd, isTied, onLine }: Launch = {}
   ) {
     const child = spawn(process.execPath, [...nodeFlags, program, ...words, '--json'], {
+      cwd,
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe', ...(isTied === true ? (['ipc'] as const) : [])]
     })

@@ -18,6 +18,7 @@ import { everybody, countsToward } from '../../limits/payers.ts'
 import type { MailboxLimits } from '../../mailboxes/limits.ts'
 import {
   checkQuotas,
+  isSpaceShort,
   storedBytesOf,
   type OtherMailboxes,
   type Shortage,
@@ -41,6 +42,7 @@ type Call =
   | { readonly type: 'check' | 'reserve'; readonly id: string; readonly change: UsageChange }
   | { readonly type: 'settle'; readonly id: string; readonly reservation: Reservation }
   | { readonly type: 'grow'; readonly growth: Growth; readonly reserves: boolean }
+  | { readonly type: 'short'; readonly payer: string }
   | { readonly type: 'totals' }
 
 /** The bytes that a mailbox reserves beyond its size, so that its next appends need not ask. */
@@ -72,6 +74,8 @@ export class LedgerObject {
   async fetch(request: Request): Promise<Response> {
     const call = (await request.json()) as Call
     if (call.type === 'totals') return Response.json(this.#totalsOf(everybody))
+    if (call.type === 'short')
+      return Response.json(isSpaceShort(this.#limits, each => this.#totalsOf(each), call.payer))
     if (call.type === 'settle')
       return Response.json(this.#storeReservation(call.id, call.reservation))
     if (call.type === 'grow') return Response.json(this.#growAlbum(call.growth, call.reserves))
@@ -187,6 +191,10 @@ export class LedgerClient {
   /** Gives back all that the mailbox holds beyond `reservation`. */
   settle(id: string, reservation: Reservation): Promise<Reservation> {
     return this.#call({ type: 'settle', id, reservation })
+  }
+
+  isSpaceShort(payer: string): Promise<boolean> {
+    return this.#call({ type: 'short', payer })
   }
 
   totals(): Promise<Totals> {

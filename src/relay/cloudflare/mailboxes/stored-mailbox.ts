@@ -28,13 +28,14 @@ import {
   type UsageChange,
   type Totals
 } from '../../mailboxes/quotas.ts'
+import { evictableAfterDays } from '../../mailboxes/limits.ts'
 import { httpRefusal } from '../../transport/answers.ts'
 import { dayMs, type RelayContext } from '../runtime/context.ts'
 import type { ObjectStorage } from '../runtime/types.ts'
 import { headroomBytesOf, type LedgerClient, type Reservation } from './ledger-object.ts'
 import { MailboxTables, type MailboxRecord } from './mailbox-tables.ts'
 
-/** After an operator has lowered `idleDaysMax`, an idle mailbox notices within this time. */
+/** An idle mailbox notices within this time that space is short, or that `idleDaysMax` is lower. */
 const alarmDaysMax = 30
 const noReservation: Reservation = { payer: '', bytes: 0 }
 
@@ -100,18 +101,23 @@ export class StoredMailbox implements SegmentStorage {
   }
 
   /**
-   * Runs at the object's alarm. It deletes the mailbox if that has been idle for too long, or is
+   * Runs at the object's alarm. It deletes the mailbox if that has expired (`idleDaysMax`), or is
    * empty. It also tells the ledger the mailbox's true reservation, which frees any bytes that a
    * crash has left reserved.
    */
   maintain(): Promise<void> {
     return this.#changes.run(async () => {
-      const { record } = this.#tables
-      if (record === undefined) return
-      const isKept = this.has() && this.#daysLeft(record) > 0
-      if (!isKept) this.#tables.write({ ...record, names: [], reservation: noReservation })
+      const before = this.#tables.record
+      if (before === undefined) return
       // The runtime repeats a failed alarm only a few times, so the next one is set first.
-      await this.#setAlarm(record)
+      await this.#setAlarm(before)
+      const isShort =
+        this.#isEvictable(before) && (await this.#ledger.isSpaceShort(before.reservation.payer))
+      // A member may have read the mailbox while the ledger was asked.
+      const record = this.#tables.record ?? before
+      const isEvicted = isShort && this.#isEvictable(record)
+      const isKept = this.has() && this.#daysLeft(record) > 0 && !isEvicted
+      if (!isKept) this.#tables.write({ ...record, names: [], reservation: noReservation })
       await this.#ledger.settle(record.id, isKept ? record.reservation : noReservation)
       if (!isKept) await this.#tables.drop()
     })
@@ -123,6 +129,10 @@ export class StoredMailbox implements SegmentStorage {
 
   #daysLeft({ usedDay }: MailboxRecord): number {
     return usedDay + this.#context.limits.idleDaysMax + 1 - this.#today
+  }
+
+  #isEvictable({ usedDay }: MailboxRecord): boolean {
+    return this.#today - usedDay > evictableAfterDays
   }
 
   #setAlarm(record: MailboxRecord): Promise<void> {

@@ -176,6 +176,33 @@ describe('a mailbox', () => {
     expect(site.paths).toEqual([])
   })
 
+  test('by default goes only when space is short, the longest idle first', async () => {
+    const days = (count: number): number[] => Array.from({ length: count }, () => 1)
+    const site = await siteWith(1, { mailboxesMax: 4 })
+    const [ben, cem, dee] = [new MailboxWriter(), new MailboxWriter(), new MailboxWriter()]
+    const kept = () =>
+      [site.ada, ben, cem, dee].map(({ id }) =>
+        [...site.objects.keys()].some(path => path.includes(id))
+      )
+    await site.passDays(0, ...days(5))
+    await site.append(undefined, ben)
+    await site.passDays(...days(200))
+    await site.append(undefined, cem)
+    await site.passDays(1)
+    expect(kept()).toEqual([true, true, true, false])
+    await site.append(undefined, dee)
+    await site.passDays(1)
+    expect(kept()).toEqual([false, true, true, true])
+  })
+
+  test('that was used in the last 180 days stays at a full relay', async () => {
+    const site = await siteWith(1, { addressMailboxesMax: 1 })
+    await site.passDays(0, ...Array.from({ length: 180 }, () => 1))
+    expect(site.paths).toHaveLength(1)
+    await site.passDays(1)
+    expect(site.paths).toEqual([])
+  })
+
   test('is written no more after a flush that came during the maintenance', async () => {
     const site = await siteWith(1)
     const maintained = site.restart().maintain()
