@@ -74,7 +74,7 @@ export interface ServerOptions<
   readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
   /**
    * The options `lifetimeMs`, `devicesMax` and `path` of `sessionHandler`.
-   * @default an hour, for 100 connected devices of a user, at `/mesh/session`
+   * @default ten minutes, for 100 connected devices of a user, at `/mesh/session`
    */
   readonly session?: Pick<SessionHandlerOptions, 'lifetimeMs' | 'devicesMax' | 'path'> | undefined
   /** Other sites whose pages may send requests, such as `'https://app.example'`. @default none */

@@ -36,10 +36,10 @@ export interface SessionHandlerOptions<Extra = void> extends Pick<
    * result means that nobody is logged in. The grants for the user's actions are added.
    */
   readonly login: HttpOptions<Extra>['login']
-  /** How long a ticket lasts, and so how long it can outlast its login. @default an hour */
+  /** How long a ticket lasts, and so how long it can outlast its login. @default ten minutes */
   readonly lifetimeMs?: number | undefined
   /**
-   * How many devices of one user may get tickets within three times `lifetimeMs`, up to 1,000. Set
+   * How many devices of one user may get tickets within three hours, or three times a given `lifetimeMs`, up to 1,000. Set
    * it if many tills or screens share an account.
    * @default 1,000, of which this app server admits 100 at a time
    */
@@ -77,6 +77,8 @@ export interface Signer {
 
 const METHODS = 'GET, POST'
 const hourMs = 3_600_000
+/** A banned user is out after this time, also if the app never calls `renew`. */
+const lifetimeMsDefault = 600_000
 /**
  * If the user's grants change while her ticket is being signed, it is signed anew. One request
  * makes at most this many attempts.
@@ -90,7 +92,8 @@ export function sessionHandlerOn<Extra>(
   const shared = ['login', 'path', 'origins', 'onError']
   const names = [...shared, 'peer', 'key', 'lifetimeMs', 'devicesMax']
   const reader = new OptionReader('sessionHandler options', options, names)
-  const lifetimeMs = reader.integer('lifetimeMs', hourMs, 1000, 30 * 24 * hourMs)
+  const givenMs = reader.integer('lifetimeMs', undefined, 1000, 30 * 24 * hourMs)
+  const lifetimeMs = givenMs ?? lifetimeMsDefault
   const devicesMax = reader.integer('devicesMax', undefined, 1, devicesOfUser.most)
   if (reader.parts('peer', ['expireTickets']) === undefined)
     reader.problem('ERR_OPTIONS', 'peer must be the peer of the app server')
@@ -98,7 +101,8 @@ export function sessionHandlerOn<Extra>(
   const settings = settingsOf(Object.fromEntries(shared.map(name => [name, reader.get(name)])))
   const { peer, key } = options
   const authority = authorityOf(key)
-  const devices = new TicketedDevices(peer, lifetimeMs, devicesMax ?? devicesOfUser.most)
+  // A device is recorded once in each period, so a longer period than its tickets last saves writes.
+  const devices = new TicketedDevices(peer, givenMs ?? hourMs, devicesMax ?? devicesOfUser.most)
   limitUserConnections(peer, devicesMax ?? devicesOfUser.connected)
 
   let isErased: ((user: string) => Promise<boolean>) | undefined

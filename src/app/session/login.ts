@@ -10,6 +10,8 @@
  * Another tab may change the state during any request, so it is read again after each answer.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
+import { pause } from '../../store/support/pause.ts'
 import { recordLogin, renderedUsers } from '../rendered/page-logins.ts'
 import { AppServer, type Account } from './app-server.ts'
 import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
@@ -21,6 +23,8 @@ import type { PageOptions } from './types.ts'
  * must not keep the app from opening.
  */
 const timeoutMs = { remembered: 2000, needed: 30_000 } as const
+
+const logOutDelayMsMax = 2000
 
 export class Login {
   readonly server: AppServer
@@ -149,8 +153,32 @@ export class Login {
   forgotten(user: string): void {
     const isOtherUserActive = this.memory.read().login === 'active' && !this.memory.isActive(user)
     if (isOtherUserActive) return
-    this.memory.write(
-      this.#logOut === undefined ? { login: 'signed out' } : { login: 'signing out', user }
+    this.memory.write({ login: 'signing out', user })
+  }
+
+  /** Without `logOut`, the next visitor of this browser would be let in as the user who has left. */
+  mustHaveLogOut(): void {
+    if (this.#logOut !== undefined) return
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'signOut must end the login, so nothing was deleted. Give the session the option logOut.'
+    )
+  }
+
+  /**
+   * Throws if the server still names `user` after a `logOut` that has resolved, as a `fetch` does
+   * that gets a 500. A `logOut` that leads to another page, or clears a token at the next render,
+   * takes a moment, so the server is asked twice. A failed request proves nothing.
+   */
+  async mustHaveEnded(user: string): Promise<void> {
+    for (const waitMs of [0, logOutDelayMsMax]) {
+      if (waitMs > 0) await pause(realEnvironment, waitMs)
+      const account = await this.server.account(timeoutMs.remembered).catch(() => undefined)
+      if (account?.user !== user || this.memory.read().login !== 'signed out') return
+    }
+    throw new StoreError(
+      'ERR_NETWORK',
+      'The data is deleted, but the user is still logged in, although logOut has resolved. Let logOut throw if it fails, and it is tried again.'
     )
   }
 

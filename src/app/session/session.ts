@@ -153,6 +153,7 @@ class UserSession implements Session {
 
   async signOut(options?: Parameters<Session['signOut']>[0]): Promise<ForgetResult> {
     new OptionReader('signOut options', options, ['force', 'timeoutMs']).finish()
+    this.#login.mustHaveLogOut()
     this.#signOuts += 1
     // A forced sign-out does not wait by default. The user has agreed to lose the work that is
     // unsent now. During a wait she could make further edits, which might be lost too, and she has
@@ -161,7 +162,8 @@ class UserSession implements Session {
     const result = await this.peer
       .forget({ ...options, timeoutMs })
       .finally(() => (this.#signOuts -= 1))
-    if (!(await this.#logOut(() => this.#login.logOut()))) void this.#logOutLater()
+    if (await this.#logOut(() => this.#login.logOut())) await this.#login.mustHaveEnded(this.user)
+    else void this.#logOutLater()
     return result
   }
 

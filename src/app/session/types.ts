@@ -28,7 +28,7 @@ export interface PageOptions {
    * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The state
    * then stays `'signing out'`, and this function is called again until it succeeds, also at the
    * next visit. Each open tab may call it. It may lead to another page, but must return.
-   * @default none: the login goes on
+   * @default none: `signOut` rejects with `ERR_OPTIONS`
    */
   readonly logOut?: (() => unknown) | undefined
   /** Gives headers for each request to both handlers, such as a token. @default only cookies */

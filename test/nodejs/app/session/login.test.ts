@@ -86,6 +86,24 @@ function when<Value>(live: Live<Value>, holds: (value: Value) => boolean): Promi
   return new Promise(resolve => void live.subscribe(value => holds(value) && resolve(value)))
 }
 
+test('a sign-out without logOut rejects, and deletes nothing', async () => {
+  const session = await (await browser()).open()
+  await expect(session?.signOut()).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  expect(session?.login().snapshot()).toBe('active')
+  expect(session?.peer.stopped().snapshot()).toBeUndefined()
+})
+
+test('a sign-out rejects if logOut resolves and the login goes on', async () => {
+  const session = await (await browser()).open(() => {})
+  await expect(session?.signOut()).rejects.toMatchObject({ code: 'ERR_NETWORK' })
+})
+
+test('a ticket lasts ten minutes, so a ban needs no renew', async () => {
+  const session = await (await browser()).open()
+  await session?.peer.renewTicket()
+  expect(session?.peer.status().ticket?.expiresAt).toBeLessThanOrEqual(Date.now() + 600_000)
+})
+
 test('after a logOut that leaves the page, the user can log in again', async () => {
   const { state, open } = await browser()
   // The browser ends the requests of a page that it leaves.

@@ -154,7 +154,7 @@ function lacksGrant({ page, account }: Screen, problem: SessionProblem): boolean
   return spots.every(spot => spot === undefined || rights.shows(account.user, 'write', spot))
 }
 
-/** Such a device learns of a new grant only when its ticket is due, which takes half an hour. */
+/** Such a device learns of a new grant only when its ticket is due, which takes minutes. */
 function renewUnlisted({ scene, site, devices }: World): void {
   for (const { screen } of devices.flatMap(({ runningPages }) => runningPages)) {
     if (
