@@ -7,7 +7,7 @@
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import { grantsAdding, grantsKey } from '../../../dynamo/core/members/grants.ts'
+import { endsInsideScope, grantsAdding, grantsKey } from '../../../dynamo/core/members/grants.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import { failureOf, HttpError } from '../../http/failures.ts'
 import { loggedIn, mustGrantKey, type Login } from '../../http/login.ts'
@@ -159,7 +159,8 @@ export function filesHandler<Extra = void>(
     if (method === 'OPTIONS') return preflight(request, METHODS)
     if (!METHODS.split(', ').includes(method))
       throw new HttpError(405, 'ERR_USAGE', `This route takes ${METHODS}.`, { allow: METHODS })
-    const caller = await askLogin()
+    const whole = await askLogin()
+    const caller = forGroup(whole, target.group)
     const { path, query } = target
     // With `upload` in the query, `DELETE` and `HEAD` are about an unfinished upload, not the file.
     const isAboutUpload = query.has('upload')
@@ -174,7 +175,7 @@ export function filesHandler<Extra = void>(
     if (!grantsAdding(caller.grants, group)) mustGrantKey(caller, group, 'write')
     if (!isCaller(caller, userOf(path)))
       throw new StoreError('ERR_FORBIDDEN', 'Another user has added this file.')
-    return upload(request, method, target, caller)
+    return upload(request, method, target, whole)
   }
 
   /**
@@ -221,7 +222,7 @@ export function filesHandler<Extra = void>(
     // succeeds, even if the user may no longer read the source.
     const state = await files.stateOfUpload(path)
     if (state.isStored) return Response.json(state)
-    if (!settings.isPublic(source)) mustGrantKey(caller, utf8(source), 'read')
+    if (!settings.isPublic(source)) mustGrantKey(forGroup(caller, source), utf8(source), 'read')
     return Response.json(await uploads.copy(file, from))
   }
 
@@ -279,7 +280,7 @@ export function filesHandler<Extra = void>(
     if (!isForOtherSite && request.headers.get('sec-fetch-dest') !== 'document')
       mustBeOwnSite(request, settings.origins)
     const caller = isPublic ? undefined : await askLogin()
-    if (caller !== undefined) mustGrantKey(caller, utf8(group), 'read')
+    if (caller !== undefined) mustGrantKey(forGroup(caller, group), utf8(group), 'read')
 
     const caching = isPublic ? `public, max-age=${publicSeconds}` : privateCaching(request)
     const isListedOrigin = settings.origins.includes(request.headers.get('origin') ?? '')
@@ -328,6 +329,15 @@ export function filesHandler<Extra = void>(
       SECURITY_HEADERS
     )
   })
+}
+
+/**
+ * The login without the grants that end inside a scope of this group. A group is checked as a plain
+ * key, but is named like a list, so Ada's grant must not cover the files of the user `ada/work`.
+ */
+function forGroup(login: Login, group: string): Login {
+  const list = utf8(group)
+  return { ...login, grants: login.grants.filter(grant => !endsInsideScope(list, grant)) }
 }
 
 /** Adds the headers of tus, and lets a page of another origin read where a transfer resumes. */

@@ -5,6 +5,7 @@
  * loaded.
  */
 import { concatBytes, equalBytes, toMapKey } from '../bytes/bytes.ts'
+import { documentOf, isLogName } from '../document-log.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { isRoomKey, roomKey } from '../room-key.ts'
 
@@ -49,11 +50,38 @@ export const allRooms: Uint8Array = roomKey(new Uint8Array()).subarray(0, -1)
  */
 export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolean {
   // With a slash appended, a whole prefix parses as the key of an item whose id is that slash.
-  const parts = partsOf(concatBytes(prefix, Uint8Array.of(SLASH)))
+  const key = concatBytes(prefix, Uint8Array.of(SLASH))
+  const parts = partsOf(key)
   if (parts === undefined) return false
   const [list, item] = parts
   const isWholePrefix = item.length === 1
-  return isWholePrefix && readsAllUnder(grants, concatBytes(list, item))
+  return (
+    isWholePrefix &&
+    grantsOver(grants, concatBytes(list, item)).some(
+      grant => grant.read && !isForRooms(grant) && !endsInsideScopeOf(key, grant)
+    )
+  )
+}
+
+/**
+ * True if a grant's prefix ends in the middle of one of the list's scopes. A user may call herself
+ * `ada/work`, and her list is then `notes:ada/work`. Ada's prefix `notes:ada` ends before a slash of
+ * that name, and must not cover it. Only a colon leads to a list below hers.
+ */
+export function endsInsideScope(list: Uint8Array, { prefix, exact }: Grant): boolean {
+  return (
+    !exact && prefix.length < list.length && list[prefix.length] !== COLON && prefix.includes(COLON)
+  )
+}
+
+/** The same for the list of a key. An edit of a Yjs document counts for the document's list. */
+function endsInsideScopeOf(key: Uint8Array, grant: Grant): boolean {
+  const list = partsOf(key)?.[0]
+  if (list === undefined || !endsInsideScope(list, grant)) return false
+  if (!isLogName(toMapKey(list))) return true
+  const document = documentOf(key)
+  const listOfDocument = document && partsOf(document)?.[0]
+  return listOfDocument !== undefined && endsInsideScope(listOfDocument, grant)
 }
 
 /** True for a grant that opens presence channels (*rooms*), and so covers no stored key. */
@@ -73,7 +101,7 @@ export function readsAllUnder(grants: readonly Grant[], path: Uint8Array): boole
 /** The grants that cover a key, the narrowest last. */
 export function grantsOverKey(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
   return [...grantsOver(grants, pathOf(key)), ...exactGrantsOf(grants, key)].filter(
-    grant => !isForRooms(grant)
+    grant => !isForRooms(grant) && !endsInsideScopeOf(key, grant)
   )
 }
 

@@ -3,7 +3,8 @@
  *
  * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]`
  * is `list/item`. A prefix ends only at a separator, `/` or `:`, so `user:4` covers `user:4/cart`
- * and `['user:4', 'cart']`, and nothing of `user:42`.
+ * and `['user:4', 'cart']`, and nothing of `user:42`. A slash inside a list's scope is no separator,
+ * so it does not cover the list `user:4/x` either.
  *
  * Three kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
  * `:presence:hall`, covers no key and no list. A grant for own entries lets its holder write only
@@ -19,6 +20,7 @@ import { grantsOverKey, indexOf, isForRooms, readsAllUnder, type Grant } from '.
 export {
   accountsPrefix,
   allRooms,
+  endsInsideScope,
   exactGrantsOf,
   grantsList,
   grantsOver,

@@ -136,3 +136,16 @@ test('no browser may store a private file, whatever its login', async () => {
     expect(await cachingFor(headers)).toBe('private, no-store, no-transform')
   expect(await cachingFor({ authorization })).toBe('private, no-cache, no-transform')
 })
+
+test("a grant for Ada's files does not open those of the user ada/work", async () => {
+  const site = await serve({
+    login: ({ headers }) =>
+      headers.get('x-user') === 'ada'
+        ? { user: 'ada', grants: [grant('notes:ada')] }
+        : { user: 'work', grants: [grant('notes:ada/work')] }
+  })
+  const [ada, work] = [await site.open('ada'), await site.open('work')]
+  const scan = await work.add('notes:ada/work', blobOf(100))
+  await sent(work)
+  await expect(ada.get(scan)).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+})

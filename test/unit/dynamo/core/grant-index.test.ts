@@ -2,7 +2,14 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../../src/dynamo/core/bytes/codec.ts'
-import { grantsKey, keepsReading, type Grant } from '../../../../src/dynamo/core/members/grants.ts'
+import { logOf } from '../../../../src/dynamo/core/document-log.ts'
+import {
+  grantsKey,
+  grantsList,
+  keepsReading,
+  type Grant
+} from '../../../../src/dynamo/core/members/grants.ts'
+import { itemKey, listPrefix } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', '/', ':'), maxLength: 4 })
 
@@ -23,6 +30,26 @@ test('a key is granted exactly if some grant with that right ends at one of its 
       }
     )
   )
+})
+
+test.each([
+  ['notes:ada', 'notes:ada', true],
+  ['notes:ada', 'notes:ada:work', true],
+  ['notes:ada', 'notes:ada:a/b', true],
+  ['notes:ada', 'notes:ada/work', false],
+  ['notes:ada/', 'notes:ada', true],
+  ['notes:ada/', 'notes:ada/work', false],
+  ['notes:ada/work', 'notes:ada/work', true],
+  ['notes', 'notes:ada/work', true],
+  ['notes', 'notes/old', true]
+])('the prefix %s covers the list %s and its documents: %s', (prefix, name, isCovered) => {
+  const grants = [{ prefix: encodeUtf8(prefix), read: true, write: true }]
+  const key = itemKey(encodeUtf8(name), encodeUtf8('a/b'))
+  const answers = [encodeUtf8(name), logOf(key)].flatMap(list => [
+    grantsList(grants, listPrefix(list)),
+    grantsKey(grants, 'write', itemKey(list, encodeUtf8('a/b')))
+  ])
+  expect(answers).toEqual([isCovered, isCovered, isCovered, isCovered])
 })
 
 test('a request looks only at the grants that cover its key', () => {
