@@ -77,6 +77,10 @@ export function dynameshAdapter(
 
   return authOptions => {
     mustBeSupported(runningVersion())
+    // Ada resets her password because her laptop was stolen. By Better Auth's own default, the
+    // thief would stay logged in. It reads this option only later, so the adapter can set it.
+    if (authOptions.emailAndPassword?.sendResetPassword !== undefined)
+      authOptions.emailAndPassword.revokeSessionsOnPasswordReset ??= true
     const schema = schemaOf(authOptions)
     const userField = authOptions.session?.fields?.userId ?? 'userId'
     const tables = new Tables(store, schema, (table, row) =>

@@ -27,6 +27,23 @@ async function app() {
   return { api, $context, headers, tokens, beforeLogin, keys: () => accountKeys(peer) }
 }
 
+test('without the plugin too, a reset ends the earlier logins', async () => {
+  const tokens: string[] = []
+  const { api } = betterAuth({
+    ...quickOptions,
+    database: dynameshAdapter({ peer: await startPeer() }),
+    emailAndPassword: {
+      ...quickOptions.emailAndPassword,
+      sendResetPassword: async ({ token }) => void tokens.push(token)
+    }
+  })
+  const headers = cookiesOf(await api.signUpEmail({ body, returnHeaders: true }))
+  await api.requestPasswordReset({ body })
+  expect(await api.getSession({ headers })).not.toBeNull()
+  await api.resetPassword({ body: { token: tokens.pop(), newPassword: 'black tea' } })
+  expect(await api.getSession({ headers })).toBeNull()
+})
+
 test('a reset ends the older link and a login that is under way, and confirms the address', async () => {
   const { api, tokens, beforeLogin, keys } = await app()
   const reset = () => api.resetPassword({ body: { token: tokens.pop(), newPassword: 'black tea' } })
