@@ -70,7 +70,7 @@ export interface GroupsOptions {
    * @default the groups that all apps without a name share
    */
   readonly name?: string | undefined
-  /** The only relays that the app uses, whatever a link names. @default those of each link */
+  /** The only relays that the app uses, whatever a link names. @default those of each link, if the user agrees */
   readonly relays?: string | readonly string[] | undefined
   /** False keeps nothing at the relays, so `sync` has nothing to ask. @default true */
   readonly mailbox?: boolean | undefined
@@ -83,11 +83,11 @@ export interface GroupsOptions {
    */
   readonly invited?: boolean | undefined
   /**
-   * True lets the peer from `open` go on when its group gets a new link, in every tab. Its
+   * The peer from `open` goes on when its group gets a new link, in every tab. Its
    * collections, live values, contexts and files stay usable, and `peer.cluster` changes. So does
    * the group's `invite`, so make each link from the current one. The peer of a viewer, and of a
-   * removed person who takes an invitation, stops all the same.
-   * @default the peer stops, and the app opens the group again
+   * removed person who takes an invitation, stops all the same. With false, every peer stops.
+   * @default true
    */
   readonly followLinks?: boolean | undefined
   /** STUN and TURN servers, as for `createPeer`. @default none */
@@ -132,6 +132,12 @@ export interface JoinGroupOptions {
    * @default such a link is refused with `ERR_INVITE`
    */
   readonly confirmReplacement?: ((group: Group) => boolean | Promise<boolean>) | undefined
+  /**
+   * Is called if `openGroups` has no `relays`, and the link names relays on another host that this
+   * device has not used. They will see the user's address. Only `true` lets the link be opened.
+   * @default the browser's own `confirm` asks the user
+   */
+  readonly confirmRelays?: ((relays: readonly string[]) => boolean | Promise<boolean>) | undefined
 }
 
 /** A group that `groups.sync` could not bring up to date. */
@@ -153,7 +159,7 @@ export interface Groups {
   /**
    * Remembers the group of any kind of link. A link to a known group gives that group, even if it
    * is an earlier link that has since been replaced. Gives `undefined` if the text has no invite,
-   * or if `confirmReplacement` declines. It works offline. Only a link of `groups.people.invite`
+   * or if the user declines. It works offline. Only a link of `groups.people.invite`
    * needs a relay, and the option `people`.
    *
    * @throws StoreError `ERR_INVITE` if the link is cut short or damaged. For an invitation that is
@@ -176,10 +182,10 @@ export interface Groups {
   live(): Live<GroupsState>
   /**
    * Starts the group's peer, and clears `hasNews`. Call `peer.stop()` when the user leaves the group's
-   * screen. The peer also stops when any tab forgets the group. Without the option `followLinks`,
-   * it stops when the group gets a new link too.
+   * screen. The peer also stops when any tab forgets the group. It goes on when the group gets a
+   * new link, except for a viewer, and for a removed person who is invited again.
    *
-   * To notice a new link without React, subscribe to `peer.stopped()`. Open the group again if
+   * To notice that without React, subscribe to `peer.stopped()`. Open the group again if
    * `list` still has it, with another `invite.cluster` than `peer.cluster`. Do so even if the error
    * from `peer.stopped()` has `details.isForgotten`. A viewer gets that at each new link, because
    * her old copy is deleted, although she still has the group.

@@ -31,9 +31,8 @@ export function useGroups(groups: Groups): readonly Group[] | undefined {
  * The peer of a group; `undefined` until it has started, and if this device has no such group.
  * Components share the peer, as with `usePeer`.
  *
- * When the group's link is replaced, the hook returns a new peer for the new link. With the option
- * `followLinks`, the running peer moves to the new link instead, and the hook keeps returning it.
- * Even then, a viewer gets a new peer, and so does a removed person who takes an invitation.
+ * When the group's link is replaced, the running peer moves to the new link, and the hook keeps
+ * returning it. But a viewer gets a new peer, and so does a removed person who takes an invitation.
  *
  * @example const opened = useGroupPeer(groups, group.id)
  */

@@ -4,7 +4,7 @@ import { people } from '../../../src/entry/groups-people.ts'
 import { openGroups } from '../../../src/entry/groups.ts'
 import { until } from '../../../src/store/support/live.ts'
 
-const groups = openGroups({ people, followLinks: true })
+const groups = openGroups({ people })
 const { signal } = new AbortController()
 const logOf = (peer: Peer) => peer.collection('log', { of: record({ ml: number() }) })
 const latestId = async () => (await groups.list())[0]?.id ?? ''

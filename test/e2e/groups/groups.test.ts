@@ -169,6 +169,22 @@ test('a home screen fills the mailbox of a new relay', long, async () => {
   expect((await sync(page)).started).toEqual([])
 })
 
+test("a link with a stranger's relay is opened only if the user agrees", async () => {
+  const page = await newTab()
+  const asked: string[] = []
+  page.on('dialog', dialog => {
+    asked.push(dialog.message())
+    void (asked.length === 1 ? dialog.dismiss() : dialog.accept())
+  })
+  // A join contacts no relay, and this name is reserved, so it never resolves.
+  const relays = ['https://relay.invalid']
+  expect(await join(page, { ...newInvite(), relays })).toBeUndefined()
+  expect(await list(page)).toEqual([])
+  for (const invite of [newInvite(), newInvite()]) await join(page, { ...invite, relays })
+  expect(await list(page)).toHaveLength(2)
+  expect(asked).toEqual([1, 2].map((): unknown => expect.stringContaining('relay.invalid')))
+})
+
 test('an app with a name shares no group and no data with its neighbour', async () => {
   const page = await newTab()
   const group = await create(page)

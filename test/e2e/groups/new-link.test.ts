@@ -73,7 +73,7 @@ async function flat(search?: string) {
   return { ada, ben, tabs, replaceLink }
 }
 
-test('with followLinks, the peers of two tabs outlast two new links, and no storage is copied', async () => {
+test('the peers of two tabs outlast two new links, and no storage is copied', async () => {
   const { ada, ben, tabs, replaceLink } = await flat()
   const [leader, follower] = tabs
   const databases = await databasesOf(ben)
@@ -123,7 +123,7 @@ test('with followLinks, the peers of two tabs outlast two new links, and no stor
   await until(() => leader.evaluate(({ members }) => members.snapshot()?.members.length === 3))
 })
 
-test('without followLinks, each tab takes all writes until its peer stops', async () => {
+test('with followLinks: false, each tab takes all writes until its peer stops', async () => {
   const { ben, tabs, replaceLink } = await flat('?stops')
   const counting = tabs.map(tab => tab.evaluate(screen => screen.countThroughMove()))
   await replaceLink()

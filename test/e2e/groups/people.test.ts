@@ -86,7 +86,7 @@ test('after a removal an open page follows, and a first visit stores nothing of 
   await expect(change(ben.page, 'remove', cy.id)).rejects.toThrow(/owner/)
 
   await change(ada, 'remove', cy.id)
-  await until(() => open.evaluate(peer => peer.stopped().snapshot() !== undefined))
+  await until(() => open.evaluate((peer, old) => peer.cluster !== old, invite.cluster))
   // Until Cy's own page has read the roster, it shares what it has with anybody at the old link.
   await until(async () => (await latest(cy.page)).isRemoved)
   await using modified = await createPeer({ ...invite, storage: 'memory', mailbox: true })

@@ -3,7 +3,7 @@ import { number, record } from '../../../src/entry/browser-split.ts'
 import { openGroups } from '../../../src/entry/groups.ts'
 import { indexOf } from '../../../src/entry/indexes.ts'
 
-const groups = openGroups({ followLinks: true })
+const groups = openGroups()
 
 /** Opens the group. Version 2 of the index sorts the other way round. */
 async function open(version: number) {

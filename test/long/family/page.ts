@@ -126,7 +126,7 @@ const groups = openGroups({
   files: groupFiles({ needed }),
   history,
   ...(relays.length > 0 && { relays }),
-  ...(followsLinks && { followLinks: true })
+  ...(query.has('stops') && { followLinks: false })
 })
 const journal: Journal = { acknowledged: [], notes: [], disturbances: [] }
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))

@@ -6,7 +6,7 @@ export type DeviceName = `${string}'s ${string}`
 
 /**
  * The app that a tab runs. `'released'` is the last release. The other two are the build under
- * test, and `'following'` has the option `followLinks`.
+ * test with `followLinks: false`, and `'following'` has the default.
  */
 export type App = 'released' | 'plain' | 'following'
 

@@ -61,6 +61,7 @@ import {
 import { GroupSync } from './group-sync.ts'
 import type { AttachablePeople, PeopleHooks } from './people-hooks.ts'
 import { checkPage } from './record-database.ts'
+import { consentsToRelays } from './relay-consent.ts'
 import { storedProgress, type Progress } from './stored-group.ts'
 
 const groupsMax = 1000
@@ -117,7 +118,7 @@ export class DeviceGroups implements InnerGroups {
     const name = reader.text('name', '', nameLengthMax)
     this.#options = { ...peerOptions, mailbox: reader.boolean('mailbox', true) }
     reader.boolean('invited', false)
-    this.#followsLinks = reader.boolean('followLinks', false)
+    this.#followsLinks = reader.boolean('followLinks', true)
     for (const feature of featureNames) checkFeature(reader, feature, options)
     reader.finish()
     this.#records = new GroupRecords(name)
@@ -163,14 +164,17 @@ export class DeviceGroups implements InnerGroups {
   }
 
   async join(link: string | URL, options?: JoinGroupOptions): Promise<Group | undefined> {
-    new OptionReader('join options', options, ['confirmReplacement']).finish()
-    if (isInvitationLink(link)) return this.#joinByInvitation(link)
+    new OptionReader('join options', options, ['confirmReplacement', 'confirmRelays']).finish()
+    if (isInvitationLink(link)) return this.#joinByInvitation(link, options)
     const invite = readInvite(link)
     if (invite === undefined) return undefined
     if (invite.replicas !== 'all')
       throw inviteError("is not for a group with replicas: 'all'. Open it with createPeer.")
     checkPage()
-    const join = (): Promise<Group | undefined> => this.#join(invite, options?.confirmReplacement)
+    const join = async (): Promise<Group | undefined> =>
+      (await this.#mayUse(invite.relays, options))
+        ? this.#join(invite, options?.confirmReplacement)
+        : undefined
     const joining =
       this.#joining.get(invite.cluster) ??
       navigator.locks
@@ -207,10 +211,9 @@ export class DeviceGroups implements InnerGroups {
    * Returns a name that changes whenever the group needs a new peer. The React hook `useGroupPeer`
    * then opens the group again.
    *
-   * Usually a peer stops when the link is replaced, so the name is the `cluster` of the current
-   * link. With the option `followLinks`, a peer goes on under the new link, and so the name is that
-   * of its storage. A group gets a new storage in only two cases: for a viewer at each new link,
-   * and for a removed person who is invited again.
+   * A peer goes on under a new link, so the name is that of its storage. A group gets a new storage
+   * in only two cases: for a viewer at each new link, and for a removed person who is invited again.
+   * With `followLinks: false`, the peer stops, so the name is the `cluster` of the current link.
    */
   peerNameOf(group: Group): string {
     return (this.#followsLinks && this.#storageClusters.get(group)) || group.invite.cluster
@@ -255,10 +258,20 @@ export class DeviceGroups implements InnerGroups {
     })
   }
 
-  async #joinByInvitation(link: string | URL): Promise<Group> {
+  /** With the option `relays`, those of a link are never used. */
+  async #mayUse(relays: readonly string[], options?: JoinGroupOptions): Promise<boolean> {
+    if (this.#options.relays !== undefined) return true
+    return consentsToRelays(relays, await this.#records.read(), options?.confirmRelays)
+  }
+
+  async #joinByInvitation(
+    link: string | URL,
+    options?: JoinGroupOptions
+  ): Promise<Group | undefined> {
     if (this.#people === undefined)
       throw inviteError('is for one person, and needs the option people of openGroups.')
     checkPage()
+    if (!(await this.#mayUse([this.#people.relayOfInvitation(link)], options))) return undefined
     const id = await this.#people.acceptInvitation(link)
     return this.#groupOf(recordWithId(await this.#records.read(), id))
   }

@@ -68,6 +68,8 @@ export interface PeopleHooks {
    * it.
    */
   successorOf(invite: Invite): Promise<string | undefined>
+  /** The relay that the link of a personal invitation names. */
+  relayOfInvitation(link: string | URL): string
   /** Claims a personal invitation, and resolves to the id of its group. */
   acceptInvitation(link: string | URL): Promise<string>
   prepareStart(record: GroupRecord): PeerStart

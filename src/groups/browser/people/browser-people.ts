@@ -14,6 +14,7 @@ import { atMost } from '../../../store/support/wait.ts'
 import { supersedes } from '../../../store/peer/derived-invites.ts'
 import { DevicePerson, type PeerStart } from '../../people/device-person.ts'
 import type { PeopleHost } from '../../people/records/host.ts'
+import { readInvitationLink } from '../../people/invitations/invitation-link.ts'
 import { isJoining } from '../../people/joining.ts'
 import { lockoutCodeField } from '../../people/lockouts/lockout.ts'
 import { groupWithId, hasLeft, isOwner, membershipOf } from '../../people/records/membership.ts'
@@ -87,6 +88,10 @@ class BrowserPeople implements PeopleHooks {
 
   own(record: GroupRecord): GroupRecord {
     return this.#person.own(record)
+  }
+
+  relayOfInvitation(link: string | URL): string {
+    return readInvitationLink(link).relay
   }
 
   acceptInvitation(link: string | URL): Promise<string> {

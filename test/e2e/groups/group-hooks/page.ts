@@ -13,7 +13,7 @@ import { people } from '../../../../src/entry/groups-people.ts'
 import * as hooks from '../../../../src/entry/groups-react.ts'
 import { openGroups, type Group } from '../../../../src/entry/groups.ts'
 
-const groups = openGroups({ people, followLinks: true })
+const groups = openGroups({ people })
 
 /** `current` is what the hook has returned in the latest render. */
 function render<Value>(useHook: () => Value): { current: Value } {
