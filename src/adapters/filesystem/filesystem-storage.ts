@@ -3,8 +3,7 @@
  * *engine* is LevelDB (`level-engine.ts`).
  *
  * - A write is acknowledged after the engine flushed it to the disk; concurrent writes share a
- *   flush (see group-commit.ts). On macOS the engine calls `fsync`, which leaves the data in the
- *   drive's cache: a power cut can lose the last writes there.
+ *   flush (see group-commit.ts).
  * - Each row's key and value count towards `bytesMax`. A *batch* is the operations of one `write`
  *   call, and a `CommitPlan` decides which batches of a commit fit.
  * - The operating system's file lock keeps other processes out and goes away with its process,
@@ -53,6 +52,7 @@ import { scanBounds } from '../rows/scan-bounds.ts'
 import { diskOf, FolderWatch } from './folder-watch.ts'
 import { GarbageCompactor, type CompactedStorage } from './garbage-compactor.ts'
 import { LevelEngine, rowsFolder, type StoredRow } from './level-engine.ts'
+import { syncFolder } from './make-folder.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
 import { repairRows } from './salvage/level-repair.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
@@ -446,6 +446,10 @@ class FilesystemStorage implements Storage {
     this.#mustReopen = true
     await engine.commit(plan.operations, plan.bytes, quarantined)
     this.#folderWatch?.assertCommitted()
+    // On macOS, LevelDB's `fsync` leaves a write in the drive's cache, where a power cut loses it.
+    // Node.js flushes with `F_FULLFSYNC` there, which also makes durable all that has reached the
+    // drive before. So a flush of the folder is enough, whichever file has the write.
+    if (process.platform === 'darwin') await syncFolder(this.#path)
     this.#mustReopen = false
     for (const [key] of quarantined) this.#damaged.delete(toMapKey(key))
     this.#bytes = plan.bytes
