@@ -1,9 +1,12 @@
 /** `dynamesh evict`: declares a durable peer gone for good. */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
 import { isGone } from '../../dynamo/core/members/member-status.ts'
 import type { ChangePlan, EvictResult } from '../../store/api/members.ts'
 import { isOverNetwork } from '../access/cluster-options.ts'
 import type { Access } from '../access/access.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { confirm, confirmFlags } from '../shell/invocation/confirm.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { printableJson } from '../../store/support/escape.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
@@ -14,6 +17,9 @@ import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import { pairs } from '../shell/terminal/table.ts'
 
+/** The plan fails with `ERR_OPTIONS` for a member that has left, or was evicted before. */
+const codesWithoutPlan: ReadonlySet<string> = new Set(['ERR_OPTIONS', 'ERR_MEMBER_UNKNOWN'])
+
 export const evictCommand: Command = {
   name: 'evict',
   summary: 'Take a peer that is gone for good out of the ring.',
@@ -21,6 +27,7 @@ export const evictCommand: Command = {
     'For a durable peer whose disk will not come back: nobody else takes it out of the ring. (Closed tabs go by themselves.) Others take over its partitions at once, from the owners that are left. PEER is its peer id, or a beginning or an end of it that no other member has, as `dynamesh members` shows them.',
     'A peer that was started anew on an empty folder is a new member; the old one is evicted like this.',
     'Should the evicted peer come back after all, it is a member again. `dynamesh plan evict PEER` tells what would move.',
+    'If the peer is the last owner of a partition, the command asks first, and a script needs --yes.',
     'Also evict a peer that left after its disk was lost or rolled back, without meeting the members that knew it before. They still list it as up but unreachable.'
   ],
   arguments: [{ name: 'PEER', required: false }],
@@ -33,6 +40,7 @@ export const evictCommand: Command = {
       kind: 'switch',
       help: 'Evict the peer even if it is reachable. A live peer rejoins at once.'
     },
+    ...confirmFlags,
     ...accessFlags,
     ...commonFlags
   },
@@ -50,12 +58,7 @@ export const evictCommand: Command = {
     if (hasName === invocation.switch('dead'))
       throw usageError('evict needs PEER or --dead, and not both. Usage: dynamesh evict PEER')
     const [result, plan] = await withAccess(invocation, terminal, async access =>
-      evict(
-        access,
-        name ?? (await deadServer(access)),
-        invocation.switch('force'),
-        terminal.interrupted
-      )
+      evict(access, name ?? (await deadServer(access)), invocation, terminal)
     )
     if (!invocation.switch('json'))
       for (const warning of plan?.warnings ?? []) terminal.note(`warning: ${warning}`)
@@ -89,16 +92,26 @@ async function deadServer(access: Access): Promise<string> {
 
 /**
  * Evicts a member. The plan of what will move is computed first, while the ring still has that
- * member. It is only for the report, so the eviction goes ahead if planning fails.
+ * member. A member that is unknown or gone has no plan, and the eviction itself reports that.
  */
 async function evict(
   access: Access,
   name: string,
-  force: boolean,
-  signal: AbortSignal
+  invocation: Invocation,
+  terminal: Terminal
 ): Promise<readonly [EvictResult, ChangePlan | undefined]> {
-  const plan = await access.planChange({ evict: [name] }).catch(() => undefined)
-  return [await access.evict(name, { force, signal }), plan]
+  const plan = await access.planChange({ evict: [name] }).catch((error: unknown) => {
+    if (isStoreError(error) && codesWithoutPlan.has(error.code)) return undefined
+    throw error
+  })
+  if (plan !== undefined && plan.orphans > 0)
+    await confirm(
+      invocation,
+      terminal,
+      `${name} is the last owner of ${counted(plan.orphans, 'partition')}. What only it has is lost, unless it comes back. Evict it?`
+    )
+  const options = { force: invocation.switch('force'), signal: terminal.interrupted }
+  return [await access.evict(name, options), plan]
 }
 
 /**

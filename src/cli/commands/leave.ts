@@ -2,8 +2,11 @@
 import { counted } from '../../dynamo/core/text/counted.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { LeaveProgress } from '../../platforms/nodejs/control/controlled-peer.ts'
+import type { ChangePlan } from '../../store/api/members.ts'
+import type { PeerStatus } from '../../store/api/status.ts'
 import type { LocalAccess } from '../access/access.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
+import { confirm, confirmFlags } from '../shell/invocation/confirm.ts'
 import { printableJson } from '../../store/support/escape.ts'
 import { shellQuoted } from '../shell/invocation/invocation-text.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
@@ -22,10 +25,10 @@ export const leaveCommand: Command = {
     'The peer serves until the other members have everything that it stores, then it stops, and `dynamesh start` ends with exit code 0. It does not wait for tabs that were closed. This command shows how far it has come and ends with 0 when the peer has left.',
     'Ctrl-C ends this command, but the peer keeps leaving; another `dynamesh leave` resumes waiting. Ctrl-C of `dynamesh start` only stops the peer: the data and the place in the ring stay, also when it was about to leave.',
     'While others exist and none can be reached, the peer waits for them. Where there are none, it leaves at once, and its data is in its folder and nowhere else.',
-    'The last server may leave: the tabs then take what it had, with a warning. If all peers leave at the same time, a server goes last, and the others hand off to it first.'
+    'If the last server leaves, the tabs take what it had. So the command asks first, and a script needs --yes. If all peers leave at the same time, a server goes last, and the others hand off to it first.'
   ],
   arguments: [],
-  flags: { ...localFlags, ...commonFlags },
+  flags: { ...confirmFlags, ...localFlags, ...commonFlags },
   examples: [
     ['dynamesh leave', 'the peer on ./dynamesh-data'],
     [
@@ -38,7 +41,16 @@ export const leaveCommand: Command = {
     const access = await localAccess(invocation, terminal)
     const before = await access.status()
     const { peerId, state } = before
-    if (state !== 'leaving') await announce(access, peerId, invocation, terminal)
+    if (state !== 'leaving') {
+      const plan = await access.planChange({ leave: [peerId] })
+      if (leavesDataToTabs(plan, before))
+        await confirm(
+          invocation,
+          terminal,
+          'This is the last server. Its data would be only in tabs and scripts, and lost when they end. Leave?'
+        )
+      await announce(access, peerId, plan, invocation, terminal)
+    }
     const { moves, keys } = await untilLeft(access, before, isJson, terminal)
     await terminal.print(
       isJson
@@ -49,14 +61,23 @@ export const leaveCommand: Command = {
   }
 }
 
+/**
+ * True if the last server would hand its copies to devices, and then delete its own. A connected
+ * device that owns nothing is in no plan, but becomes an owner as soon as the last server leaves.
+ */
+function leavesDataToTabs({ before, after }: ChangePlan, { connections }: PeerStatus): boolean {
+  const isLastServer = before.durableOwners.mean > 0 && after.durableOwners.mean === 0
+  return isLastServer && (after.members > 0 || connections.length > 0)
+}
+
 /** Prints what is about to happen. */
 async function announce(
   access: LocalAccess,
   peerId: string,
+  plan: ChangePlan,
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {
-  const plan = await access.planChange({ leave: [peerId] })
   if (invocation.switch('json'))
     return terminal.print(
       printableJson({
