@@ -110,7 +110,7 @@ function peerAccess(peer: Peer, w: number): Access {
     planChange: async change => peer.planChange(change),
     evict: (member, options) => peer.evict(member, options),
     expireTickets: (name, signal) => peer.expireTickets(name, { signal }),
-    revoke: (name, signal) => peer.revoke(name, { signal }),
+    revoke: (name, signal) => peer.revoke(name, { onlyClient: false, signal }),
     close: () => leave(peer)
   }
   return access

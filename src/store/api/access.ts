@@ -126,9 +126,9 @@ export interface TicketInfo {
 /** Options of `revoke`. */
 export interface RevokeOptions {
   /**
-   * Rejects with `ERR_FORBIDDEN` if the peer is a member. Set it if the id has come from a visitor.
-   * She can send your ticket route any id, even a server's, and you would then revoke that server.
-   * @default false
+   * Rejects with `ERR_FORBIDDEN` if the peer is a member. A visitor can send your ticket route any
+   * id, even a server's, so pass false only for an id that you have chosen yourself.
+   * @default true with an authority, false with a secret
    */
   readonly onlyClient?: boolean | undefined
   /** Ends the wait early. */

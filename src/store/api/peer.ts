@@ -312,8 +312,7 @@ export interface Peer
    * Locks a peer out: all peers close their connections to it and refuse its tickets, and others
    * take over its partitions. `peer` is a whole peer id, or names a member as in `evict`. With an
    * authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret, replace the secret
-   * as well. If the id comes from a visitor of your site, pass `onlyClient`, because she could name
-   * a server's id.
+   * as well. With an authority, a member is revoked only with `onlyClient: false`.
    *
    * What a client wrote before stays. What it writes afterwards stays on its device, whose
    * `status().refusal.code` is `ERR_REVOKED`. A revoked server counts as a lost disk, so let an

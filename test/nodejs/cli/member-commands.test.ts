@@ -108,6 +108,15 @@ describe('evict', () => {
     expect(stderr).toBe('warning: It gets worse.\n')
   })
 
+  test('of the last owner of a partition changes nothing without --yes', async () => {
+    store.planned = { orphans: 2 }
+    const { code, stderr } = await run(['evict', 'old-peer'])
+    expect(code).toBe(64)
+    expect(stderr).toContain('last owner of 2 partitions')
+    expect(store.lastOptions).toEqual([{ evict: ['old-peer'] }])
+    expect((await run(['evict', 'old-peer', '--yes'])).text).toMatch(/^evicted/)
+  })
+
   test('passes --force to the peer, and prints what moves as JSON', async () => {
     const { text } = await run(['evict', 'old-peer', '--force', '--json'])
     expect(store.lastOptions.at(-1)).toMatchObject({ force: true })
@@ -133,6 +142,11 @@ describe('evict', () => {
   })
 })
 
+test('revoke may name a member, because the operator has chosen the id', async () => {
+  expect((await run(['revoke', 'old-peer'])).code).toBe(0)
+  expect(store.lastOptions).toMatchObject([{ peer: 'old-peer', onlyClient: false }])
+})
+
 describe('leave', () => {
   test('warns, waits until the peer has left, and says what it handed off', async () => {
     const { code, text, stderr } = await run(['leave'])
@@ -142,6 +156,15 @@ describe('leave', () => {
     )
     expect(stderr).toContain('warning: It gets worse.')
     expect(stderr).toContain('leaving; 11 copies of partitions')
+  })
+
+  test('of the last server beside tabs changes nothing without --yes', async () => {
+    const { after } = store.peer.planChange({})
+    store.planned = { after: { ...after, durableOwners: { least: 0, mean: 0 } } }
+    const { code, text, stderr } = await run(['leave'])
+    expect({ code, text }).toEqual({ code: 64, text: '' })
+    expect(stderr).toContain('This is the last server')
+    expect((await run(['leave', '--yes'])).text).toMatch(/^left/)
   })
 
   test('names the servers that hold it up, and no tab', async () => {

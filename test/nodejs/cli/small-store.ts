@@ -36,6 +36,8 @@ export class SmallStore {
   /** How far a change of the ring has come. */
   moves = (): MoveProgress => noMoves
   links: PeerStatus['links'] = []
+  /** What its plans say, other than the usual. */
+  planned: Partial<ChangePlan> = {}
   /** Members beside this one. */
   others: readonly MemberInfo[] = []
   readonly #records = new Map<string, SiblingInfo[]>()
@@ -120,6 +122,7 @@ export class SmallStore {
       this.lastOptions.push(change)
       return {
         ...plan,
+        ...this.planned,
         joining: (change.join ?? []).map((_, index) => `newcomer-${index + 1}`),
         evicted: change.evict ?? [],
         leaving: change.leave ?? []
@@ -131,7 +134,10 @@ export class SmallStore {
       return { peerId: peer, changed: true }
     },
     expireTickets: async peerId => ({ peerId, confirmed: true, warnings: [] }),
-    revoke: async peer => ({ peerId: peer, changed: true, confirmed: true, warnings: [] }),
+    revoke: async (peer, options) => {
+      this.lastOptions.push({ peer, ...options })
+      return { peerId: peer, changed: true, confirmed: true, warnings: [] }
+    },
     export: () => {
       throw new StoreError('ERR_IO', 'This store makes no backups.')
     },

@@ -314,7 +314,7 @@ export const calls = {
   revoke: call({
     isWrite: true,
     request: (peer: string) => ({ head: { peer } }),
-    serve: ({ peer, head, signal }) => peer.revoke(peerIdOf(head), { signal }),
+    serve: ({ peer, head, signal }) => peer.revoke(peerIdOf(head), { onlyClient: false, signal }),
     answer: json<ResultOf<'revoke'>>()
   }),
   // Blocks the peer's thread, so that the app writes nothing while a backup copies one of the app's

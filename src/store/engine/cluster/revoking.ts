@@ -13,11 +13,16 @@ import type { ExpireTicketsResult, RevokeResult } from '../../api/access.ts'
 const replaceSecret =
   'The revoked peer still knows the secret, and can come back under another id. Replace the secret as well.'
 
-/** Bans the peer with this id or name. With `onlyClient` it refuses to ban a member. */
+/**
+ * Bans the peer with this id or name. With `onlyClient` it refuses to ban a member. That is the
+ * default in a cluster with an authority, whose apps learn peer ids from their visitors. Say that
+ * Ben asks Ada's site for a ticket, and names a server's id as his own. If she then bans his
+ * devices, she must not lock that server out.
+ */
 export async function revoke(
   run: MemberRun,
   name: string,
-  onlyClient: boolean,
+  onlyClient: boolean | undefined,
   signal: AbortSignal | undefined
 ): Promise<RevokeResult> {
   const { ringPeer, options, clock } = run
@@ -32,10 +37,10 @@ export async function revoke(
     throw new StoreError('ERR_MEMBER_SELF', 'A peer cannot revoke itself. Ask another one.', {
       details: { peerId }
     })
-  if (onlyClient && ringPeer.view.get(peerId) !== undefined)
+  if ((onlyClient ?? options.authorities.length > 0) && ringPeer.view.get(peerId) !== undefined)
     throw new StoreError(
       'ERR_FORBIDDEN',
-      `${peerId} is a member, not a client. Nothing was revoked.`,
+      `${peerId} is a member, not a client. Nothing was revoked. To revoke a member, pass onlyClient: false.`,
       { details: { peerId } }
     )
   // The list of revocations is bounded. Revoking a further client is refused if that would push out

@@ -93,11 +93,12 @@ export function checkEviction(
 export function checkRevocation(
   name: unknown,
   options: unknown
-): Abortable & { readonly name: string; readonly onlyClient: boolean } {
+): Abortable & { readonly name: string; readonly onlyClient: boolean | undefined } {
   const reader = new OptionReader('revoke options', options, ['signal', 'onlyClient'])
   const checked = {
     signal: reader.signal('signal'),
-    onlyClient: reader.boolean('onlyClient', false)
+    onlyClient:
+      reader.get('onlyClient') === undefined ? undefined : reader.boolean('onlyClient', true)
   }
   reader.finish()
   if (typeof name !== 'string')

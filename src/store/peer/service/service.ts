@@ -340,7 +340,7 @@ export function serviceOf(peer: Lifecycle) {
         )
       await peer.mailboxes.setErased(isErased)
     },
-    revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>
+    revoke: async ({ signal }: Caller, name: string, onlyClient: boolean | undefined) =>
       asOperator(peer, 'revoke', (code, run) => code.revoke(run, name, onlyClient, signal)),
     expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) =>
       asOperator(peer, 'expireTickets', (code, run) =>

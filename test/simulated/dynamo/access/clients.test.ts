@@ -44,7 +44,7 @@ test('a client reads and writes under its grants, and every other call is refuse
     peer => peer.watchRange('user:42')[Symbol.asyncIterator]().next(),
     peer => notes(peer, '42').put('a', { title: 'theirs' }),
     peer => peer.evict(ben, { force: true }),
-    peer => peer.revoke(ben)
+    peer => peer.revoke(ben, { onlyClient: false })
   ]
   for (const call of refused)
     expect(await cluster.code(client, call), String(call)).toBe('ERR_FORBIDDEN')

@@ -23,7 +23,7 @@ test('a revoked replica is cut off within 10 s, its partitions are taken over, a
     const keys = Array.from({ length: 20 }, (_, index) => `k:${index}`)
     for (const key of keys) await cluster.ask(dee, peer => peer.put(key, null, key))
     cluster.network.quality = { ...cluster.network.quality, lossPerMille: 100 }
-    const revoked = cluster.peer(ada).call(peer => peer.revoke(dee))
+    const revoked = cluster.peer(ada).call(peer => peer.revoke(dee, { onlyClient: false }))
     await cluster.run(10_000)
     expect(await revoked).toEqual({ peerId: dee, changed: true, confirmed: true, warnings: [] })
     expect(cluster.network.connectionsOf(dee)).toEqual([])
@@ -65,7 +65,9 @@ test('a revoked client stays out after restarts, with a new ticket, and at membe
 test('a revocation by an operator that is cut off is not confirmed, and spreads when it is back', async () => {
   const cluster = await guardedCluster()
   cluster.partition([ada], [ben, cyd])
-  expect(await cluster.ask(ada, peer => peer.revoke(cyd))).toMatchObject({ confirmed: false })
+  expect(await cluster.ask(ada, peer => peer.revoke(cyd, { onlyClient: false }))).toMatchObject({
+    confirmed: false
+  })
   cluster.heal()
   await cluster.run(10_000)
   expect(cluster.inside(ben).view.present).toEqual([ada, ben])
@@ -81,7 +83,9 @@ test('a revocation by an operator that is cut off is not confirmed, and spreads 
 test('a replica can neither revoke nor evict a durable member', async () => {
   const cluster = await guardedCluster(4)
   cluster.crash(dee)
-  expect(await cluster.code(ben, peer => peer.revoke(dee))).toBe('ERR_FORBIDDEN')
+  expect(await cluster.code(ben, peer => peer.revoke(dee, { onlyClient: false }))).toBe(
+    'ERR_FORBIDDEN'
+  )
   expect(await cluster.code(ben, peer => peer.evict(dee, { force: true }))).toBe('ERR_FORBIDDEN')
   const { view, revocations } = cluster.inside(cyd)
   const ticketOf = (peer: PeerId): Uint8Array => view.get(peer)?.ticket as Uint8Array
@@ -160,11 +164,11 @@ test('with a secret any member revokes, and is told to replace the secret; an op
   })
 })
 
-test('onlyClient revokes no member', async () => {
+test('revokes no member by default', async () => {
   const cluster = await guardedCluster()
-  await expect(
-    cluster.ask(ada, peer => peer.revoke(ben, { onlyClient: true }))
-  ).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
+  await expect(cluster.ask(ada, peer => peer.revoke(ben))).rejects.toMatchObject({
+    code: 'ERR_FORBIDDEN'
+  })
   expect(cluster.inside(ada).revocations.has(ben)).toBe(false)
 })
 
@@ -177,7 +181,7 @@ test('clients drop a device that was revoked while it settled, and became an own
   )
   const client = await cluster.client(own('k'))
   cluster.partition([ada, ben], [cyd, device, client])
-  await cluster.ask(ada, peer => peer.revoke(device))
+  await cluster.ask(ada, peer => peer.revoke(device, { onlyClient: false }))
   expect(await cluster.runUntil(() => cluster.inside(client).ring().isMember(device))).toBe(true)
   await cluster.connect(client, device)
   expect(cluster.network.isConnected(client, device)).toBe(true)
