@@ -30,6 +30,8 @@ export async function startPeer(inMemory: boolean, prompts: Prompts): Promise<St
     mailbox,
     storage,
     tabs: 'each',
+    // The demo shows tabs as owners, however many servers there are.
+    weight: 1,
     settleMs: 0,
     ...(secret === undefined ? {} : { secret })
   })

@@ -60,6 +60,7 @@ import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import type { ClusterConfiguration } from './hello.ts'
 import { hasStoringServer } from './rings.ts'
+import { hasProbation, type SettlingOptions } from './settling.ts'
 
 /**
  * `exchange` is the interval of view exchanges, and `heartbeat` that of heartbeats. In a large
@@ -104,7 +105,7 @@ export interface MembershipOptions {
    *
    * @default the peer owns at once
    */
-  readonly settling?: { readonly weight: number; readonly settleMs: number }
+  readonly settling?: SettlingOptions
   /** Decodes a gossiped record. Simulated peers share the results. @default `decodeMember` */
   readonly recordOf?: (bytes: Uint8Array) => MemberRecord
 }
@@ -556,7 +557,7 @@ export class Membership extends Machine<MembershipDependencies> {
     const joinsAgain = !isRolledBack && !isFullyReplicated(this.#options.configuration)
     const status = this.#own.status === 'up' && joinsAgain ? 'joining' : this.#own.status
     const settlesAgain =
-      !isRolledBack && status === 'joining' && (this.#options.settling?.settleMs ?? 0) > 0
+      !isRolledBack && status === 'joining' && hasProbation(this.#options.settling)
     this.#own = { ...this.#own, incarnation: record.incarnation + 1, replica, status }
     // The peer owns nothing until it has stayed for a while again (`settling.ts`).
     if (settlesAgain && hasStoringServer(this.#view)) this.#own = { ...this.#own, weight: 0 }

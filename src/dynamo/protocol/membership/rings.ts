@@ -10,6 +10,7 @@
  * has heard of the change.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import type { MemberRecord } from '../../core/members/member-record.ts'
 import { ringMembers, type MembershipView } from '../../core/members/membership-view.ts'
 import type { Ring, RingMember } from '../../core/ring/ring.ts'
 
@@ -78,12 +79,16 @@ export function ownersInBoth({ serving, next }: Rings, partition: number): reado
 
 /** True if a durable member owns partitions and is not leaving, whether or not it is reachable. */
 export function hasStoringServer(view: MembershipView): boolean {
-  return view
-    .all()
-    .some(
-      ({ durable, weight, status }) =>
-        durable && weight > 0 && (status === 'joining' || status === 'up')
-    )
+  return view.all().some(isStoringServer)
+}
+
+/** True if such servers alone can own all `replicas` copies of each key. */
+export function hasEnoughServers(view: MembershipView, replicas: number): boolean {
+  return view.all().filter(isStoringServer).length >= replicas
+}
+
+function isStoringServer({ durable, weight, status }: MemberRecord): boolean {
+  return durable && weight > 0 && (status === 'joining' || status === 'up')
 }
 
 function isRingOf({ members }: Ring, others: readonly RingMember[]): boolean {

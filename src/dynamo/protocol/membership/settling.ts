@@ -8,6 +8,11 @@
  * then joins at once, to add a copy. The exception is a device whose program has asked for a longer
  * probation than a browser's default.
  *
+ * A *standby* is a device whose program has named no weight. Its probation does not end while N
+ * servers store data. Say that Ada runs three servers, and backs up one of them, because each has
+ * all keys. If Ben's script became an owner, it would take some keys from each server, and her
+ * backup would lack them.
+ *
  * Until the device first owns a partition, the *incarnation* in its member record, which is the
  * major part of that record's version number, stays 0, also after a reload. Any other peer's is at
  * least 1. By that number, other peers know to leave the device out of their membership views
@@ -18,7 +23,7 @@ import { storesData, type MemberRecord } from '../../core/members/member-record.
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
-import { hasStoringServer } from './rings.ts'
+import { hasEnoughServers, hasStoringServer } from './rings.ts'
 
 const checkEveryMs = 500
 /**
@@ -31,6 +36,13 @@ export interface SettlingOptions {
   /** The weight of the settled peer. */
   readonly weight: number
   readonly settleMs: number
+  /** True for a device that becomes an owner only beside fewer than N servers. */
+  readonly isStandby?: boolean
+}
+
+/** False for a peer that owns partitions from its start. */
+export function hasProbation(options: SettlingOptions | undefined): boolean {
+  return options !== undefined && (options.settleMs > 0 || options.isStandby === true)
 }
 
 export interface SettlingDependencies {
@@ -41,6 +53,7 @@ export interface SettlingDependencies {
 }
 
 export class Settling extends Machine<SettlingDependencies> {
+  readonly #replicas: number
   readonly #options: SettlingOptions
   readonly #timer = new Timer(this.io, () => this.#tick())
   /**
@@ -51,9 +64,11 @@ export class Settling extends Machine<SettlingDependencies> {
 
   constructor(
     dependencies: SettlingDependencies,
+    replicas: number,
     options: SettlingOptions = { weight: 0, settleMs: 0 }
   ) {
     super(dependencies)
+    this.#replicas = replicas
     this.#options = options
   }
 
@@ -70,13 +85,23 @@ export class Settling extends Machine<SettlingDependencies> {
 
   /** Call when the view has changed, or was compared with another. */
   check(): void {
-    if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#mustJoinAtOnce ? 0 : checkEveryMs))
+    if (!this.isUnderWay || this.#standsBy) return
+    this.#timer.by(this.nowMs + (this.#mustJoinAtOnce ? 0 : checkEveryMs))
   }
 
-  /** True if the probation is skipped, because no server keeps the data (see the file's head). */
+  /** True for a standby that the ring does not need. */
+  get #standsBy(): boolean {
+    const { membership } = this.dependencies
+    return this.#options.isStandby === true && hasEnoughServers(membership.view, this.#replicas)
+  }
+
+  /** True if the probation is skipped, as when no server keeps the data (see the file's head). */
   get #mustJoinAtOnce(): boolean {
     const { membership } = this.dependencies
-    if (!membership.knowsMembers || hasStoringServer(membership.view)) return false
+    if (!membership.knowsMembers) return false
+    // A standby without a `settleMs` has waited only to count the servers.
+    if (this.#options.settleMs === 0) return true
+    if (hasStoringServer(membership.view)) return false
     // A program that has asked for a long probation wants the data to stay with the tab that owns
     // it now. So this device waits, for as long as such a tab is open.
     return (
@@ -92,6 +117,11 @@ export class Settling extends Machine<SettlingDependencies> {
 
   #tick(): void {
     if (!this.isUnderWay) return
+    if (this.#standsBy) {
+      // The timer rests until a server goes. The time in contact then counts from 0.
+      this.#connectedMs = 0
+      return
+    }
     const { membership, detector } = this.dependencies
     const isConnected =
       membership.knowsMembers && detector.connectedPeers().some(peer => detector.isReachable(peer))

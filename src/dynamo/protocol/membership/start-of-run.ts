@@ -12,22 +12,23 @@
 import { nextRun, storesData, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { OwnMember } from './membership.ts'
-import type { SettlingOptions } from './settling.ts'
+import { hasProbation, type SettlingOptions } from './settling.ts'
 
 /** `last` is the peer's stored record, and `hasOthers` is false for a peer that founds a cluster. */
 export function startOfRun(
   last: MemberRecord | undefined,
-  { weight, durable, settleMs }: SettlingOptions & { readonly durable: boolean },
+  options: SettlingOptions & { readonly durable: boolean },
   hasOthers: boolean
 ): Pick<OwnMember, 'incarnation' | 'sequence' | 'weight'> {
+  const { weight, durable } = options
   const { incarnation, sequence } = nextRun(last)
   const wasOwner = last !== undefined && storesData(last) && !isGone(last.status)
-  const initialWeight = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
+  const initialWeight = hasProbation(options) && hasOthers && !wasOwner ? 0 : weight
   // A device stays out of the member lists only until it has settled for the first time. A server,
   // or a device that has settled before, is listed even while its weight is 0. In a first run, the
-  // peer has yet to settle if it has a probation at all (`settleMs`). In a later run, the stored
+  // peer has yet to settle if it has a probation at all. In a later run, the stored
   // record tells, because its incarnation stays 0 until the peer has settled.
-  const hasNeverSettled = last === undefined ? settleMs > 0 : incarnation === 0
+  const hasNeverSettled = last === undefined ? hasProbation(options) : incarnation === 0
   const isUnlisted = initialWeight === 0 && !durable && hasNeverSettled
   return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: initialWeight }
 }

@@ -164,7 +164,7 @@ export class MemberPeer extends CommonPeer {
     this.#placement = options.placement
     this.gossip = new Gossip(this, options)
     this.evictions = new Evictions(this, options)
-    this.settling = new Settling(this, options.settling)
+    this.settling = new Settling(this, options.configuration.replicas, options.settling)
     this.index = new KeyIndex(this.io, options.configuration.partitions, options.hashes, () =>
       isFullReplica(this.routing)
     )

@@ -101,7 +101,7 @@ export function createRingPeer(
       : (platform.defaults.neighboursMax ?? membersMax),
     partBytesMax: platform.defaults.partBytesMax ?? partBytesMaxDefault,
     evictAfterMs,
-    settling: { weight, settleMs: options.settleMs },
+    settling: { weight, settleMs: options.settleMs, isStandby: options.isStandby },
     tombstoneGraceMs,
     contactRow: state.contactRow,
     unreceivedRow: state.unreceivedRow,
@@ -131,7 +131,7 @@ function ownMemberOf(
   // No membership view lists a client, so each of its runs starts as if it were the first.
   const start = startOfRun(
     isClient ? undefined : lastRecord,
-    { weight, durable, settleMs: isClient ? 0 : options.settleMs },
+    isClient ? { weight, durable, settleMs: 0 } : options,
     hasOthers
   )
   // A peer may lack its keys if it is new, was not up when it stopped, or stored no data until now.

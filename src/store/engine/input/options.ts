@@ -91,6 +91,8 @@ export interface CheckedPeerOptions {
   readonly keptBytesMax: number | undefined
   readonly evictAfterMs: number
   readonly settleMs: number
+  /** True for a peer that is not durable and names no `weight`. It owns nothing beside N servers. */
+  readonly isStandby: boolean
   readonly tombstoneGraceMs: number
   readonly logger: Logger
   /** The hooks are among the options so that they last through all runs of the peer. */
@@ -172,6 +174,7 @@ export function checkPeerOptions(
     secrets.length + authority.authorities.length === 0 && !reader.boolean('open', false)
   // Other peers should not wait for a peer that loses its data on exit.
   const keepsData = reader.get('storage') !== 'memory'
+  const durable = reader.boolean('durable', keepsData && defaults.durable)
   const checked: CheckedPeerOptions = {
     cluster: reader.text('cluster', 'unnamed', nameBytesMax),
     firstCluster: reader.text('firstCluster', '', nameBytesMax),
@@ -195,7 +198,7 @@ export function checkPeerOptions(
     timeoutMs: reader.integer('timeoutMs', 5000, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
     retryOnOverload: reader.boolean('retryOnOverload', false),
     weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
-    durable: reader.boolean('durable', keepsData && defaults.durable),
+    durable,
     zone: zoneOption(reader),
     listen: reader.texts(
       'listen',
@@ -216,6 +219,7 @@ export function checkPeerOptions(
       Number.MAX_SAFE_INTEGER
     ),
     settleMs: isFull ? 0 : settleMs,
+    isStandby: !isFull && !durable && reader.get('weight') === undefined,
     tombstoneGraceMs: reader.integer(
       'tombstoneGraceMs',
       tombstoneGraceMsDefault,

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'
 import type { Cluster, ClusterOptions } from '../../../../src/simulation/cluster/cluster.ts'
+import { PeerRun } from '../../../../src/simulation/cluster/peer-run.ts'
 import { ada, ben, clusterOf, cutOff } from '../../../setup/dynamo/cast.ts'
 
 const device = { durable: false, settleMs: 60_000 }
@@ -170,4 +171,73 @@ test('a device that writes only kept copies notices that its storage is gone', a
   await cluster.ask(tab, peer => peer.put('key', null, 'value'))
   await cluster.run(1000)
   expect(await cluster.ask(tab, async peer => peer.status().state)).toBe('storage-lost')
+})
+
+/** A simulated peer always names its weight. This makes the devices leave it out, as programs do. */
+function nameNoWeight(): void {
+  const usualOptions = Reflect.get(PeerRun.prototype, 'options')
+  const spy = vi.spyOn(PeerRun.prototype, 'options').mockImplementation(function (this: PeerRun) {
+    const options = usualOptions.call(this)
+    return options.durable === true ? options : { ...options, weight: undefined }
+  })
+  onTestFinished(() => spy.mockRestore())
+}
+
+describe.each([
+  ['a script', { durable: false, settleMs: 0 }],
+  ['a tab', device]
+])('%s', (_, profile) => {
+  test('that names no weight takes no keys from three servers, and writes offline', async () => {
+    nameNoWeight()
+    const cluster = await filled(3)
+    const moved = moves(cluster)
+    const guest = cluster.add(profile)
+    await cluster.run(70_000)
+    await cluster.restart(guest)
+    await cluster.run(70_000)
+    expect([moved, cluster.peer(ada).ringPeer?.view.size]).toEqual([[], 3])
+    expect(await cluster.ask(guest, async peer => peer.status())).toMatchObject({
+      state: 'up',
+      settling: true
+    })
+    await cutOff(cluster, guest)
+    await cluster.ask(guest, peer => peer.put('note', null, 'offline'))
+    cluster.heal()
+    await cluster.run(20_000)
+    expect(cluster.copyValues(ada, 'note')).toEqual(['offline'])
+    expect(cluster.keys(ada)).toHaveLength(keys.length + 1)
+  })
+
+  test('that names no weight owns once fewer servers are left', async () => {
+    nameNoWeight()
+    const cluster = await filled(3)
+    const guest = cluster.add(profile)
+    await cluster.run(5000)
+    cluster.peer(ben).leave()
+    expect(await cluster.runUntil(() => cluster.keys(guest).length === keys.length, 120_000)).toBe(
+      true
+    )
+    expect(owns(cluster, guest)).toBe(true)
+  })
+
+  test('that was evicted owns nothing when it returns to three servers', async () => {
+    nameNoWeight()
+    const cluster = await filled(2, { evictAfterMs: 20_000 })
+    const guest = cluster.add(profile)
+    await cluster.settle()
+    expect(owns(cluster, guest)).toBe(true)
+    await cluster.stop(guest)
+    cluster.add()
+    expect(await cluster.runUntil(() => !owns(cluster, guest))).toBe(true)
+    cluster.start(guest)
+    await cluster.run(70_000)
+    expect([owns(cluster, guest), cluster.keys(guest)]).toEqual([false, []])
+  })
+
+  test('that names a weight owns beside three servers', async () => {
+    const cluster = await filled(3)
+    const guest = cluster.add({ ...profile, weight: 1 })
+    await cluster.settle()
+    expect(owns(cluster, guest)).toBe(true)
+  })
 })
