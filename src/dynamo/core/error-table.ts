@@ -174,8 +174,8 @@ export interface ErrorTable {
   ERR_ABORTED: 'AbortError'
   /**
    * This peer, its storage or the owners have more work than they take.
-   * @remedy Wait a few seconds, and try again with fewer calls in flight. With `retryOnOverload`, a
-   * request waits by itself. If it lasts, add a server.
+   * @remedy Wait a few seconds, and try again with fewer calls in flight, or with a longer
+   * `timeoutMs`. If it lasts, add a server.
    */
   ERR_OVERLOADED: 'LimitError'
   /**
@@ -387,9 +387,9 @@ export interface ErrorTable {
    */
   ERR_REVOKED: 'NotAdmittedError'
   /**
-   * The peer's ticket has no grant or role for this call. Or `revoke` with `onlyClient` was given a
-   * member. Over HTTP, the login has no grant for the request, or the request comes from another
-   * site.
+   * The peer's ticket has no grant or role for this call. Or `revoke` was given a member without
+   * `onlyClient: false`. Over HTTP, the login has no grant for the request, or the request comes
+   * from another site.
    * @remedy Issue a ticket that allows the call, and call `renewTicket()`.
    */
   ERR_FORBIDDEN: 'NotAdmittedError'

@@ -1,6 +1,7 @@
 /** An open-loop workload: puts of new keys at a set rate, whether or not earlier puts have ended. */
 import { isStoreError, type StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { PutOptions } from '../../store/api/requests.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 export interface LoadedPut {
@@ -17,13 +18,21 @@ export class OpenLoad {
   readonly #name: string
   readonly #callers: readonly PeerId[]
   readonly #value: Uint8Array
+  readonly #options: PutOptions | undefined
 
   /** The keys begin with `name`, and the callers take turns. */
-  constructor(cluster: Cluster, name: string, callers: readonly PeerId[], valueBytes: number) {
+  constructor(
+    cluster: Cluster,
+    name: string,
+    callers: readonly PeerId[],
+    valueBytes: number,
+    options?: PutOptions
+  ) {
     this.#cluster = cluster
     this.#name = name
     this.#callers = callers
     this.#value = new Uint8Array(valueBytes)
+    this.#options = options
   }
 
   /**
@@ -44,7 +53,7 @@ export class OpenLoad {
     const put: LoadedPut = { key, atMs: time.nowMs, tookMs: 0, result: 'open' }
     this.puts.push(put)
     try {
-      const written = await caller.call(peer => peer.put(key, null, this.#value))
+      const written = await caller.call(peer => peer.put(key, null, this.#value, this.#options))
       // `call` gives `undefined` if the peer is not running, or stops before it answers.
       if (written !== undefined) put.result = 'ok'
     } catch (error) {

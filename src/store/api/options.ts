@@ -132,14 +132,15 @@ export interface PeerOptions {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * True lets each request wait an overload out: it retries with growing pauses until its
-   * `timeoutMs`. With false, it fails at once with `ERR_OVERLOADED`.
-   * @default false
+   * Each request waits an overload out: it retries with growing pauses until its `timeoutMs`. With
+   * false, it fails at once with `ERR_OVERLOADED`.
+   * @default true
    */
   readonly retryOnOverload?: boolean | undefined
   /**
    * Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no
-   * quorum. It cannot write while it is alone, unless it is a client with a ticket.
+   * quorum. It cannot write while it is alone, unless it is a client with a ticket. A peer that is
+   * not durable, and names no weight, becomes an owner only beside fewer than `replicas` servers.
    * @default 4 under Node.js, 1 in a browser and with storage 'memory'
    */
   readonly weight?: number | undefined

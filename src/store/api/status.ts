@@ -153,8 +153,10 @@ export interface PeerStatus {
    * claims or flooding it. There are at most 64 reports.
    */
   readonly misconduct: readonly MisconductReport[]
-  /** True while this peer owns nothing yet; see `settleMs`. */
+  /** True while this peer owns nothing yet; see `settleMs` and `weight`. */
   readonly settling: boolean
+  /** How many calls are waiting an overload out. It is absent while none does. */
+  readonly pausedCalls?: number
   /**
    * Set if the storage was empty at the start. It is `emptied` if the storage was emptied while the
    * peer ran, and otherwise `new`. So a browser that was emptied while it was closed looks new. The

@@ -50,7 +50,7 @@ const start = (options: PeerOptions): Promise<Peer> =>
   })
 
 async function flood(options: PeerOptions, perSecond: number): Promise<Outcomes> {
-  const peer = await start(options)
+  const peer = await start({ ...options, retryOnOverload: false })
   const outcomes: Outcomes = {}
   const note = (outcome: string): void => void (outcomes[outcome] = (outcomes[outcome] ?? 0) + 1)
   let calls = 0

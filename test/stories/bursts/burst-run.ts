@@ -65,7 +65,10 @@ export async function simulateBurst(options: StoryOptions): Promise<SimulationRe
   })
   const owners = cluster.peers.slice(0, servers)
   const callers = backEnds === 0 ? owners : cluster.peers.slice(servers)
-  const load = new OpenLoad(cluster, 'scan', callers, valueBytes)
+  // With an even seed the callers want their errors at once. Otherwise they wait, as by default.
+  const isImpatient = Number(seed) % 2 === 0
+  const putOptions = isImpatient ? { retryOnOverload: false } : {}
+  const load = new OpenLoad(cluster, 'scan', callers, valueBytes, putOptions)
   const phone = peerName(servers + backEnds)
   const device = new OpenLoad(cluster, 'note', [phone], 10)
   // Puts per second that the ring can store, since each put goes to up to three disks.
@@ -102,7 +105,7 @@ export async function simulateBurst(options: StoryOptions): Promise<SimulationRe
     if (hasBurst && goodput < goodputMin)
       problems.push(`COLLAPSED: the goodput was ${goodput.toFixed(2)} of the capacity`)
     const lateInBurst = during.filter(put => put.atMs >= burstAtMs + quickErrors.afterMs)
-    problems.push(...slowErrors(lateInBurst))
+    if (isImpatient) problems.push(...slowErrors(lateInBurst))
     if (failureCount(after) > 0)
       problems.push(`UNRECOVERED: ${failureCount(after)} of ${after.length} later puts failed`)
     if (failureCount(device.puts) > 0)

@@ -50,7 +50,7 @@ export function statusOf(
   unsent: Unsent,
   { phase, startedEmpty, networkCut }: LifecycleStatus
 ): PeerStatus {
-  const { ringPeer, network, storage, options, connectivity, tickets, protocol } = run
+  const { ringPeer, network, storage, options, connectivity, tickets, protocol, calls } = run
   return {
     peerId: ringPeer.self,
     replicaId: protocol.replicaId,
@@ -74,6 +74,7 @@ export function statusOf(
     members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
     misconduct: ringPeer.witness.reports.map(misconductOf),
     settling: ringPeer.member?.settling.isUnderWay ?? false,
+    ...(calls.paused > 0 && { pausedCalls: calls.paused }),
     startedEmpty,
     networkCut
   }

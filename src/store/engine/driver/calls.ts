@@ -118,6 +118,11 @@ export class Calls {
     return this.#operations
   }
 
+  /** Calls that an overload has refused, and that wait for their next attempt. */
+  get paused(): number {
+    return this.#retries.pausedCalls
+  }
+
   /**
    * Makes room for one more operation, or throws `ERR_OVERLOADED`. At the limit, the oldest call in
    * the queue is refused in favour of the new operation. If none is queued, `others` may refuse one

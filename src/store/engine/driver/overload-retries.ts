@@ -1,11 +1,16 @@
 /**
- * Repeats a call that an overload has refused, for the option `retryOnOverload`. Only the request
+ * Repeats a call that an overload has refused, unless `retryOnOverload` is false. Only the request
  * to the owners is repeated, so a write keeps its id, and no function of the app runs again.
  *
  * The pauses are an exponential backoff with jitter. All attempts share the call's one timeout, and
  * each tells the server only the time that is left of it. So a server does not store a write whose
  * caller has given up. It also means that an overloaded server prefers new calls to retries,
  * because new calls have more time left.
+ *
+ * While new calls are being refused, a paused call makes no attempt, as behind a circuit breaker.
+ * Say that Ada sends three times what the disks can store. Her new calls alone keep them busy. A
+ * retry has less time than those, so one owner may store it while the others refuse it. That work
+ * is wasted, and the ring would acknowledge far fewer writes.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -25,6 +30,8 @@ const pauseBackoff = { firstMs: 400, longestMs: 3200 } as const
  * only come too late.
  */
 const lastAttempt = { share: 0.2, msMax: 1000 } as const
+/** A paused call goes on once no new call has been refused for this part of its timeout. */
+const quiet = { share: 0.2, msMax: 1000 } as const
 
 export interface OverloadRetriesDependencies {
   readonly clock: Clock
@@ -48,11 +55,17 @@ export class OverloadRetries {
   readonly #dependencies: OverloadRetriesDependencies
   readonly #wakers = new Set<() => void>()
   readonly #pausedWrites = new PausedWrites()
+  /** The latest call whose first attempt an overload has refused. */
+  #lastRefused: { readonly subject: CallSubject; readonly atMs: number } | undefined
   #lastSequenceNumber = 0
   #isClosed = false
 
   constructor(dependencies: OverloadRetriesDependencies) {
     this.#dependencies = dependencies
+  }
+
+  get pausedCalls(): number {
+    return this.#wakers.size
   }
 
   /** Runs a call, and repeats it while an overload refuses it and its timeout allows. */
@@ -114,6 +127,8 @@ export class OverloadRetries {
       // 2. Make an attempt. The call ends unless an overload refuses it, and time is left.
       const timeoutMs = Math.max(Math.floor(endsAtMs - clock.monotonicMs()), 1)
       const next = hasPaused ? { ...subject, timeoutMs, hasIdleTimeout: false } : subject
+      /** Ends the call with this attempt's refusal, if it gets no further attempt. */
+      let giveUp: () => CallOutcome
       try {
         const outcome = await this.#dependencies.attempt(
           next,
@@ -123,16 +138,23 @@ export class OverloadRetries {
         if (!isOverload(outcome) || spareMs() <= 0)
           return hasPaused ? afterRetries(outcome, indeterminate, spareMs() <= 0) : outcome
         if (outcome.kind === 'put' && outcome.mayHaveHappened) indeterminate = outcome
+        giveUp = () => afterRetries(outcome, indeterminate, true)
       } catch (error) {
         // Only an attempt that this peer's own queue has refused (`isShed`) is repeated.
         if (!isShed || spareMs() <= 0) return outcomeOrThrow(error, indeterminate)
+        giveUp = () => outcomeOrThrow(error, indeterminate)
       }
-      // 3. Back off.
+      // 3. Back off, and go on waiting while new calls are refused.
+      if (retries === 0) this.#lastRefused = { subject, atMs: clock.monotonicMs() }
       if (write !== undefined) {
         write.isRefused = true
         this.#pausedWrites.paused(write)
       }
       await this.#pause(subject, Math.min(this.#pauseMs(retries), spareMs()))
+      while (this.#isOverloadLasting(subject, spareMs() + lastAttemptMs)) {
+        if (spareMs() <= 0) return giveUp()
+        await this.#pause(subject, Math.min(this.#pauseMs(0), spareMs()))
+      }
       metrics.count('request.retried')
       hasPaused = true
     }
@@ -146,6 +168,22 @@ export class OverloadRetries {
     if (this.#isClosed || signal?.aborted === true) return undefined
     if (this.pausedBytes + bytes > requestBytesInFlightMax) return undefined
     return this.#pausedWrites.before(write)
+  }
+
+  /**
+   * True if another call of this kind, with at least the `leftMs` of this one, has just been
+   * refused. It is false for a call that has ended, so that its attempt fails at once.
+   */
+  #isOverloadLasting(subject: CallSubject, leftMs: number): boolean {
+    const last = this.#lastRefused
+    if (last === undefined || this.#isClosed || subject.signal?.aborted === true) return false
+    const quietMs = Math.min(quiet.share * subject.timeoutMs, quiet.msMax)
+    return (
+      last.subject !== subject &&
+      last.subject.kind === subject.kind &&
+      last.subject.timeoutMs >= leftMs &&
+      this.#dependencies.clock.monotonicMs() - last.atMs < quietMs
+    )
   }
 
   #pauseMs(retries: number): number {

@@ -196,7 +196,7 @@ export function checkPeerOptions(
     r: quorumOption(reader, 'r', quorum, replicas),
     w: quorumOption(reader, 'w', quorum, replicas),
     timeoutMs: reader.integer('timeoutMs', 5000, 1, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
-    retryOnOverload: reader.boolean('retryOnOverload', false),
+    retryOnOverload: reader.boolean('retryOnOverload', true),
     weight: reader.integer('weight', keepsData ? defaults.weight : 1, 0, weightMax),
     durable,
     zone: zoneOption(reader),

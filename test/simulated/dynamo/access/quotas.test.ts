@@ -74,7 +74,7 @@ test('a client at ten times its quota is refused at its gateway, its neighbour n
     for (const index of numbers(20))
       void cluster
         .peer(heavy)
-        .call(peer => peer.get(`k/${tenth}/${index}`, { r: 2 }))
+        .call(peer => peer.get(`k/${tenth}/${index}`, { r: 2, retryOnOverload: false }))
         .then(() => 'ok', codeOf)
         .then(code => answers.heavy.push(code))
     void cluster

@@ -13,6 +13,7 @@ import { Monitor } from '../../../../src/store/peer/operations/monitor.ts'
 import { ada, aRequest, ben, clusterOf, cyd, dee, fay } from '../../../setup/dynamo/cast.ts'
 
 const valueBytes = 10_000
+const impatient = { retryOnOverload: false } as const
 
 /** Each disk stores almost ten values a second. */
 async function slowRing(servers: number): Promise<Cluster> {
@@ -59,9 +60,9 @@ test('a ring that commits in groups regains its goodput in a burst, and recovers
   expect(failed(after)).toEqual([])
 }, 60_000)
 
-test("a server's own caller is refused quickly, and a patient caller is still served", async () => {
+test("a server's own impatient caller is refused quickly, and a patient caller is still served", async () => {
   const cluster = await slowRing(1)
-  const load = new OpenLoad(cluster, 'scan', [ada], valueBytes)
+  const load = new OpenLoad(cluster, 'scan', [ada], valueBytes, impatient)
   load.offer(30, 12_000)
   await cluster.run(10_000)
   const refused = failed(load).findLast(({ result }) => result !== 'open')
@@ -78,7 +79,7 @@ test("a back end's own queue refuses its excess quickly, and its metrics say so"
   const cluster = await clusterOf(4, { profile: index => ({ weight: index < 3 ? 1 : 0 }) })
   for (const { storage } of cluster.running()) storage.answerDelayMs = 500
   // Two such puts fill the queue's slots, so the disks are nearly idle.
-  const load = new OpenLoad(cluster, 'scan', [dee], 512 * 1024)
+  const load = new OpenLoad(cluster, 'scan', [dee], 512 * 1024, impatient)
   load.offer(12, 12_000)
   await cluster.run(18_000)
   const refused = failed(load).filter(({ atMs }) => atMs > (load.puts[0]?.atMs ?? 0) + 9000)

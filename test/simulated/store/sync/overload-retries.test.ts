@@ -1,4 +1,4 @@
-/** Calls with `retryOnOverload` wait an overload out. */
+/** Calls wait an overload out, unless `retryOnOverload` is false. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { GroupCommit } from '../../../../src/adapters/rows/group-commit.ts'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
@@ -14,7 +14,7 @@ import { ada, ben, clusterOf, cyd, dee } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster } from '../../authority.ts'
 import { adding, twoTabs } from '../two-tabs.ts'
 
-const waiting = { retryOnOverload: true } as const
+const impatient = { retryOnOverload: false } as const
 
 /** Three servers, and the back end Dee, which stores nothing. */
 async function ring(): Promise<{ cluster: Cluster; backEnd: Peer }> {
@@ -66,9 +66,9 @@ async function failedOrders(
 test.each([3000, 3500, 4000])(
   'a pause of the disks of %i ms uses up three quick attempts, unless the calls wait',
   async pauseMs => {
-    expect(await failedOrders({}, 3, pauseMs)).toContain('ERR_OVERLOADED')
-    expect(await failedOrders(waiting, 3, pauseMs)).toEqual([])
-    expect(await failedOrders({ ...waiting, timeoutMs: 15_000 }, 1, pauseMs)).toEqual([])
+    expect(await failedOrders(impatient, 3, pauseMs)).toContain('ERR_OVERLOADED')
+    expect(await failedOrders({}, 3, pauseMs)).toEqual([])
+    expect(await failedOrders({ timeoutMs: 15_000 }, 1, pauseMs)).toEqual([])
   },
   60_000
 )
@@ -107,11 +107,11 @@ test.each(Object.entries(writes))('%s fails in an overload, or waits it out', as
     await countsOf(peer).put('old', 1)
   })
   const shed = shedding('put')
-  await expect(cluster.ask(dee, peer => write(peer, {}))).rejects.toMatchObject({
+  await expect(cluster.ask(dee, peer => write(peer, impatient))).rejects.toMatchObject({
     code: 'ERR_OVERLOADED'
   })
   cluster.time.after(2000, () => shed.clear())
-  await cluster.ask(dee, peer => write(peer, waiting))
+  await cluster.ask(dee, peer => write(peer, {}))
   expect(shed.size).toBe(0)
 })
 
@@ -129,25 +129,25 @@ test("reads wait until their ticket's rate allows them", async () => {
     )
     return all.flatMap(each => (each.status === 'rejected' ? [each.reason as unknown] : []))
   }
-  expect(await failures({ r: 2, timeoutMs: 60_000 })).toContainEqual(
+  expect(await failures({ r: 2, timeoutMs: 60_000, ...impatient })).toContainEqual(
     expect.objectContaining({ code: 'ERR_OVERLOADED' })
   )
-  expect(await failures({ r: 2, timeoutMs: 60_000, ...waiting })).toEqual([])
+  expect(await failures({ r: 2, timeoutMs: 60_000 })).toEqual([])
 })
 
 test("the peer's option is the default of its calls", async () => {
   const usualOptions = Reflect.get(PeerRun.prototype, 'options')
   const spy = vi.spyOn(PeerRun.prototype, 'options').mockImplementation(function (this: PeerRun) {
-    return { ...usualOptions.call(this), ...waiting }
+    return { ...usualOptions.call(this), ...impatient }
   })
   onTestFinished(() => spy.mockRestore())
   const { cluster, backEnd } = await ring()
   const shed = shedding('put')
   const put = (options?: PutOptions) => cluster.ask(dee, peer => peer.put('a', null, 'x', options))
-  await expect(put({ retryOnOverload: false })).rejects.toMatchObject({ code: 'ERR_OVERLOADED' })
+  await expect(put()).rejects.toMatchObject({ code: 'ERR_OVERLOADED' })
   expect(retriesOf(backEnd)).toBe(0)
   cluster.time.after(2000, () => shed.clear())
-  expect(await put()).toMatchObject({ durable: true })
+  expect(await put({ retryOnOverload: true })).toMatchObject({ durable: true })
 })
 
 test('an update that its coordinator has stored counts once, and its function runs once', async () => {
@@ -155,12 +155,22 @@ test('an update that its coordinator has stored counts once, and its function ru
   const shed = shedding('copy')
   cluster.time.after(12_000, () => shed.clear())
   const add = vi.fn<(count?: number) => number>((count = 0) => count + 1)
-  await cluster.ask(dee, peer => countsOf(peer).update('a', add, { ...waiting, timeoutMs: 30_000 }))
+  await cluster.ask(dee, peer => countsOf(peer).update('a', add, { timeoutMs: 30_000 }))
   expect(retriesOf(backEnd)).toBeGreaterThan(0)
   expect(add).toHaveBeenCalledOnce()
   await cluster.run(10_000)
   const read = await cluster.ask(dee, peer => countsOf(peer).get('a', { r: 3 }))
   expect(read.value).toBe(1)
+})
+
+test('the status counts the calls that wait', async () => {
+  const { cluster, backEnd } = await ring()
+  const shed = shedding('put')
+  const put = backEnd.put('note', null, 'x')
+  expect(await cluster.runUntil(() => backEnd.status().pausedCalls === 1)).toBe(true)
+  shed.clear()
+  await cluster.ask(dee, () => put)
+  expect(backEnd.status()).not.toHaveProperty('pausedCalls')
 })
 
 test.each(['leader', 'follower'] as const)('a call of the %s tab waits', async name => {
@@ -173,9 +183,9 @@ test.each(['leader', 'follower'] as const)('a call of the %s tab waits', async n
     await cluster.run(6000)
     return ended
   }
-  expect(await add('eggs', {})).toMatchObject({ code: 'ERR_OVERLOADED' })
+  expect(await add('eggs', impatient)).toMatchObject({ code: 'ERR_OVERLOADED' })
   cluster.time.after(2000, () => shed.clear())
-  expect(await add('tea', waiting)).toMatchObject({ durable: true })
+  expect(await add('tea', {})).toMatchObject({ durable: true })
   expect(shown.at(-1)).toBe('milk,tea')
 })
 
@@ -193,7 +203,7 @@ describe.each([
       const { cluster, backEnd } = await ring()
       const shed = shedding(kind)
       const controller = new AbortController()
-      const options = { ...waiting, timeoutMs: 60_000, signal: controller.signal }
+      const options = { timeoutMs: 60_000, signal: controller.signal }
       const put = backEnd.put('note', null, 'x', options).catch((error: unknown) => error)
       await cluster.runUntil(() => retriesOf(backEnd) > 0, 60_000)
       shed.add('put')
@@ -216,9 +226,7 @@ test.each([0, 1000, 4000])(
     const shed = shedding('put')
     const saved: number[] = []
     const save = (version: number) =>
-      drafts
-        .put('a', null, version, { ...waiting, timeoutMs: 30_000 })
-        .then(() => saved.push(version))
+      drafts.put('a', null, version, { timeoutMs: 30_000 }).then(() => saved.push(version))
     const saves: Promise<unknown>[] = []
     for (const version of [1, 2, 3, 4]) {
       saves.push(save(version))
@@ -238,7 +246,7 @@ test('a write behind a refused write keeps its own signal and timeout', async ()
   const codes: unknown[] = []
   const put = (options: PutOptions) =>
     void backEnd
-      .put('note', null, 'x', { ...waiting, ...options })
+      .put('note', null, 'x', options)
       .catch((error: unknown) => codes.push(isStoreError(error) && error.code))
   put({ timeoutMs: 60_000 })
   await cluster.run(1000)
