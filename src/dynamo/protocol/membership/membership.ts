@@ -60,7 +60,7 @@ import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import type { ClusterConfiguration } from './hello.ts'
 import { hasStoringServer } from './rings.ts'
-import { hasProbation, type SettlingOptions } from './settling.ts'
+import { hasProbation, type SettlingOptions } from './probation.ts'
 
 /**
  * `exchange` is the interval of view exchanges, and `heartbeat` that of heartbeats. In a large

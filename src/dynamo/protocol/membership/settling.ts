@@ -23,6 +23,7 @@ import { storesData, type MemberRecord } from '../../core/members/member-record.
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
+import type { SettlingOptions } from './probation.ts'
 import { hasEnoughServers, hasStoringServer } from './rings.ts'
 
 const checkEveryMs = 500
@@ -31,19 +32,6 @@ const checkEveryMs = 500
  * cluster for this long does it take a tab that it cannot reach for closed.
  */
 const meetMs = 5000
-
-export interface SettlingOptions {
-  /** The weight of the settled peer. */
-  readonly weight: number
-  readonly settleMs: number
-  /** True for a device that becomes an owner only beside fewer than N servers. */
-  readonly isStandby?: boolean
-}
-
-/** False for a peer that owns partitions from its start. */
-export function hasProbation(options: SettlingOptions | undefined): boolean {
-  return options !== undefined && (options.settleMs > 0 || options.isStandby === true)
-}
 
 export interface SettlingDependencies {
   readonly io: Io
@@ -85,12 +73,12 @@ export class Settling extends Machine<SettlingDependencies> {
 
   /** Call when the view has changed, or was compared with another. */
   check(): void {
-    if (!this.isUnderWay || this.#standsBy) return
+    if (!this.isUnderWay || this.standsBy) return
     this.#timer.by(this.nowMs + (this.#mustJoinAtOnce ? 0 : checkEveryMs))
   }
 
   /** True for a standby that the ring does not need. */
-  get #standsBy(): boolean {
+  get standsBy(): boolean {
     const { membership } = this.dependencies
     return this.#options.isStandby === true && hasEnoughServers(membership.view, this.#replicas)
   }
@@ -117,7 +105,7 @@ export class Settling extends Machine<SettlingDependencies> {
 
   #tick(): void {
     if (!this.isUnderWay) return
-    if (this.#standsBy) {
+    if (this.standsBy) {
       // The timer rests until a server goes. The time in contact then counts from 0.
       this.#connectedMs = 0
       return

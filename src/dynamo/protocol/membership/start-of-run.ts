@@ -12,7 +12,7 @@
 import { nextRun, storesData, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { OwnMember } from './membership.ts'
-import { hasProbation, type SettlingOptions } from './settling.ts'
+import { hasProbation, type SettlingOptions } from './probation.ts'
 
 /** `last` is the peer's stored record, and `hasOthers` is false for a peer that founds a cluster. */
 export function startOfRun(

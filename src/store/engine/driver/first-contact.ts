@@ -40,6 +40,20 @@ export async function firstReadable(run: Dependencies): Promise<void> {
   const hasSource = (): boolean =>
     connectivity.isConnected || (ringPeer.member?.index.keys ?? 0) > 0
   await until(run, () => hasSource() && canRead(ringPeer, options.r), options.timeoutMs)
+  if (options.isStandby && options.settleMs === 0) await firstListed(run)
+}
+
+/**
+ * A script that names no weight counts the servers before it joins the ring, so no member lists it
+ * at its first contact. If the ring needs it, this waits a moment for that join. Otherwise Ada
+ * could start Ben's peer, and not find it among her members.
+ */
+async function firstListed(run: Dependencies): Promise<void> {
+  const { ringPeer } = run
+  const settling = ringPeer.member?.settling
+  if (settling === undefined || !ringPeer.membership.knowsMembers) return
+  const hasJoined = (): boolean => !settling.isUnderWay && ringPeer.status === 'up'
+  await until(run, () => settling.standsBy || hasJoined(), waits.replyMs)
 }
 
 /**
