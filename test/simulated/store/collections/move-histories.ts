@@ -198,7 +198,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       if (await from.update(id, old => old && { ...old, hours: old.hours + 1 }))
         hours.set(tag, (hours.get(tag) ?? 0) + 1)
     } else if (act === 'note' || act === 'put') {
-      let replaced = notes
+      let replaced: readonly string[] = notes
       const change = (old: Card | undefined): Card | undefined => {
         if (story.hasCodec) replaced = merged
         return old && { ...old, note }

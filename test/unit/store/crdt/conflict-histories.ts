@@ -4,6 +4,7 @@
  * The pages are the real formats. Siblings are kept as Dynamo keeps them: a write supersedes what it
  * has read.
  */
+import type { RequestId } from '../../../../src/dynamo/core/identifiers.ts'
 import assert from 'node:assert/strict'
 import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
 import { storedRequest } from '../../../../src/dynamo/core/request-names.ts'
@@ -444,7 +445,7 @@ class History {
     const requestId = requestOf(String(this.#all.length))
     const sibling = { value, dot: 'ab', requestId, writer: device.name } as SiblingInfo
     const superseded = new Set(device.writes.flatMap(each => [each, ...each.superseded]))
-    const request = storedRequest(requestId, value)
+    const request = storedRequest(requestId as RequestId, value)
     const yieldsTo = value && rewrites.get(value)
     const names = [
       ...(yieldsTo ? rewriteMarkers(recordOf(device.writes), request, yieldsTo) : []),
