@@ -25,7 +25,7 @@ export function warnOfRivals(own: Flow, running: readonly Flow[]): void {
     ({ from, into }) => overlap(into, own.into) && JSON.stringify(from) !== JSON.stringify(own.from)
   )
   if (rival !== undefined)
-    // oxlint-disable-next-line no-console -- A peer has no logger by default, and the rows would be missing unseen.
+    // oxlint-disable-next-line no-console -- The rows would be missing unseen.
     console.warn(
       'dynamesh: derive: Two calls fill one list from different sources, and each deletes the rows of the ' +
         'other. Derive each source into a collection of its own, and show both.',

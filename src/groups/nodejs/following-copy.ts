@@ -31,6 +31,7 @@ import { realEnvironment } from '../../store/support/environment.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import { groupFrom, storedGroupOf, type StoredGroup } from '../people/records/stored-form.ts'
+import { consoleLogger } from '../../store/support/console-logger.ts'
 
 /** The id of the copy's only group. */
 const id = 'copy'
@@ -83,7 +84,8 @@ export async function followingCopy({
     groups: stored('groups'),
     person: stored('person'),
     mailbox: (relay, mailboxId) => httpMailbox(relay, mailboxId, systemClock()),
-    warn: (message, error) => peerOptions.logger?.warn(message, { reason: reasonOf(error) }),
+    warn: (message, error) =>
+      (peerOptions.logger ?? consoleLogger).warn(message, { reason: reasonOf(error) }),
     createPeer: async options => {
       const peer = await createPeer(options)
       links.set(peer, options as Invite)

@@ -151,6 +151,8 @@ export class PeerRun {
       ...profile.mailboxes?.options,
       storage: this.#storage(),
       join: this.#host.entrances(),
+      // The faults are the simulation's own, so their warnings tell nobody anything.
+      logger: { debug: () => undefined, info: () => undefined, warn: () => undefined },
       weight,
       durable,
       evictAfterMs,

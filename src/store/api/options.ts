@@ -236,6 +236,6 @@ export interface PeerOptions {
    * @default 64 MiB; in a browser's database half of what the browser offers, up to 1 GiB
    */
   readonly keptBytesMax?: number | undefined
-  /** Where diagnostics go. @default nowhere */
+  /** Where diagnostics go. @default warnings and errors go to the console */
   readonly logger?: Logger | undefined
 }

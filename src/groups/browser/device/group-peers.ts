@@ -41,6 +41,7 @@ import type { GroupList } from './group-list.ts'
 import { hasSameLink, recordWithId, type GroupRecord, type GroupRecords } from './group-records.ts'
 import type { PeopleHooks } from './people-hooks.ts'
 import { storedProgress } from './stored-group.ts'
+import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 export type CreatePeer = (options: PeerOptions) => Promise<Peer>
 
@@ -264,9 +265,12 @@ export class GroupPeers {
       open.linkChanges
         .run(() => this.#checkLink(open))
         .catch((error: unknown) =>
-          this.#options.logger?.warn('a group has not moved to its new link yet', {
-            reason: reasonOf(error)
-          })
+          (this.#options.logger ?? consoleLogger).warn(
+            'a group has not moved to its new link yet',
+            {
+              reason: reasonOf(error)
+            }
+          )
         )
     await Promise.all([...this.#open].filter(isChosen).map(check))
   }
@@ -311,7 +315,7 @@ export class GroupPeers {
     // tab may be waiting for this check.
     this.#mergeStorages(record, peer).catch((error: unknown) => {
       if (this.#open.has(open))
-        this.#options.logger?.warn('a second copy of a group is not merged yet', {
+        (this.#options.logger ?? consoleLogger).warn('a second copy of a group is not merged yet', {
           reason: reasonOf(error)
         })
     })

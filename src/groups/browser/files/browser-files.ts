@@ -36,6 +36,7 @@ import { untilSettled } from '../device/settled-peer.ts'
 import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
 import { fromBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { filesOfValues, referenceTest } from '../../files/edit-files.ts'
+import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 type Settings = Pick<GroupFilesOptions, 'needed'> & {
   readonly fileBytesMax: number
@@ -209,7 +210,8 @@ class BrowserFiles implements FeatureHooks {
         missingOfPeople: async relay =>
           (await people?.missingWithout(record.id, peer, relay)) ?? [],
         unsentFlag: this.#unsentFlag(record),
-        warn: (message, error) => options.logger?.warn(message, { reason: reasonOf(error) })
+        warn: (message, error) =>
+          (options.logger ?? consoleLogger).warn(message, { reason: reasonOf(error) })
       },
       this.#linkOf(record)
     )

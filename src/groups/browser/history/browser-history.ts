@@ -15,6 +15,7 @@ import { realEnvironment } from '../../../store/support/environment.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { AttachableFeature } from '../device/features.ts'
 import { signedPeople } from '../people/signed-people.ts'
+import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
   readonly feature: 'history'
@@ -32,7 +33,8 @@ export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
         history.started(peer, {
           signing: signingOf(record),
           environment: realEnvironment,
-          warn: (message, error) => options.logger?.warn(message, { reason: reasonOf(error) })
+          warn: (message, error) =>
+            (options.logger ?? consoleLogger).warn(message, { reason: reasonOf(error) })
         })
         flushWhenHidden(peer, flush)
       },

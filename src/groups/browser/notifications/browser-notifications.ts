@@ -30,6 +30,7 @@ import { PeerCompanion, type CompanionDependencies } from './peer-companion.ts'
 import { Subscriptions } from './subscriptions.ts'
 import { stateOf } from './switch-state.ts'
 import { tellAddressOnRequest } from './tap.ts'
+import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 /** A call waits at most this long for the relays. Its work then goes on in the background. */
 const relayWaitMsMax = 5000
@@ -76,7 +77,9 @@ class BrowserNotifications implements FeatureHooks {
       outbox: new NoticeOutbox(records, entries),
       subscriptions: new Subscriptions(dependencies, entries),
       warn: error =>
-        options.logger?.warn('notifications are not up to date', { reason: reasonOf(error) })
+        (options.logger ?? consoleLogger).warn('notifications are not up to date', {
+          reason: reasonOf(error)
+        })
     }
     if (hasPush()) tellAddressOnRequest()
   }

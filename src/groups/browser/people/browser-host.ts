@@ -15,6 +15,7 @@ import { reasonOf } from '../../../store/support/text.ts'
 import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
 import type { PeopleDependencies } from '../device/people-hooks.ts'
 import { storedPerson } from './stored-person.ts'
+import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 /** `changed` is called after each write that changes the person or a group's record. */
 export function browserHost(
@@ -41,7 +42,8 @@ export function browserHost(
     mailbox: (relay, id) => httpMailbox(relay, id, systemClock()),
     isSigned,
     during,
-    warn: (message, error) => options.logger?.warn(message, { reason: reasonOf(error) })
+    warn: (message, error) =>
+      (options.logger ?? consoleLogger).warn(message, { reason: reasonOf(error) })
   }
 }
 

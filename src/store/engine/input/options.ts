@@ -32,6 +32,7 @@ import { relaysOption } from './relays.ts'
 import type { TicketSource } from '../../api/access.ts'
 import { formerLinks, type FormerLink, type LinkChangeOptions } from '../../support/link-change.ts'
 import { networkGate, type GatedOptions, type NetworkGate } from '../../support/network-gate.ts'
+import { consoleLogger } from '../../support/console-logger.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { partBytes } from '../../support/key-input.ts'
@@ -139,8 +140,6 @@ export const PEER_OPTIONS = [
   'tombstoneGraceMs',
   'logger'
 ] as const
-
-const silent: Logger = { debug: () => undefined, info: () => undefined, warn: () => undefined }
 
 /**
  * Checks the options of a peer. Only libp2p can parse addresses, and it is loaded with the engine.
@@ -619,24 +618,25 @@ function storageBytesOption(
 /**
  * Wraps the caller's logger, so that an exception in it cannot break the operation being logged.
  */
-function loggerOption(reader: OptionReader): Logger {
-  if (reader.get('logger') === undefined) return silent
-  const logger = reader.parts<Logger>('logger', ['debug', 'info', 'warn'])
-  if (logger === undefined)
+function loggerOption(reader: OptionReader): Required<Logger> {
+  const given = reader.get('logger')
+  const parts =
+    given === undefined ? consoleLogger : reader.parts<Logger>('logger', ['debug', 'info', 'warn'])
+  if (parts === undefined)
     reader.problem('ERR_OPTIONS', 'logger must have the functions debug, info and warn')
-  return logger === undefined
-    ? silent
-    : {
-        debug: guarded(logger, 'debug'),
-        info: guarded(logger, 'info'),
-        warn: guarded(logger, 'warn')
-      }
+  const logger = parts ?? consoleLogger
+  return {
+    debug: guarded(logger, 'debug'),
+    info: guarded(logger, 'info'),
+    warn: guarded(logger, 'warn'),
+    error: guarded(logger, typeof logger.error === 'function' ? 'error' : 'warn')
+  }
 }
 
 function guarded(logger: Logger, level: keyof Logger): Logger['warn'] {
   return (message, details) => {
     try {
-      logger[level](message, details)
+      logger[level]?.(message, details)
     } catch {
       // A failing logger cannot be reported anywhere.
     }

@@ -20,15 +20,19 @@ export function rateLimitedLogger(logger: Logger, clock: Clock): Logger {
       if (count > perMinuteMax)
         logger.warn('warnings were left out', { like: message, count: count - perMinuteMax })
   }
-  return {
-    debug: (message, details) => logger.debug(message, details),
-    info: (message, details) => logger.info(message, details),
-    warn: (message, details) => {
+  const limited =
+    (level: 'warn' | 'error'): Logger['warn'] =>
+    (message, details) => {
       const nowMs = clock.monotonicMs()
       if (nowMs - sinceMs >= minuteMs) startWindow(nowMs)
       const count = (counts.get(message) ?? 0) + 1
       counts.set(message, count)
-      if (count <= perMinuteMax) logger.warn(message, details)
+      if (count <= perMinuteMax) logger[level]?.(message, details)
     }
+  return {
+    debug: (message, details) => logger.debug(message, details),
+    info: (message, details) => logger.info(message, details),
+    warn: limited('warn'),
+    error: limited(logger.error === undefined ? 'warn' : 'error')
   }
 }

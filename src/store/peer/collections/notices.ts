@@ -32,7 +32,5 @@ export class Notices {
       `A put and a delete of an entry of ${JSON.stringify(list)} drop fields that this program ` +
       'does not know. Use moveEntry to keep them.'
     this.#engineLink.options.logger.warn(message, { list })
-    // oxlint-disable-next-line no-console -- most programs have no logger
-    console.warn(`dynamesh: ${message}`)
   }
 }

@@ -265,9 +265,18 @@ export function serviceOf(peer: Lifecycle) {
     sent: ({ signal }: Caller, except: NotAwaited, shared: boolean) =>
       untilSent(peer, except, shared, signal),
     refused: (caller: AskedCaller<RefusalUpdate>) =>
-      notifying(caller, notify =>
-        peer.sync.onChange(refusalReporter(() => peer.outbox.entries, notify))
-      ),
+      notifying(caller, notify => {
+        // Whoever follows the list counts as a listener of the event, so no refusal is logged as
+        // one that nobody has heard of.
+        const { events } = peer.run
+        const listener = (): void => undefined
+        events.addEventListener('write:refused', listener)
+        const unsubscribe = peer.sync.onChange(refusalReporter(() => peer.outbox.entries, notify))
+        return () => {
+          unsubscribe()
+          events.removeEventListener('write:refused', listener)
+        }
+      }),
     decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {
       peer.mustRun()
       const entry = refusedEntry(peer.outbox.entries, id)

@@ -205,7 +205,9 @@ export class FailedWrites {
     const { events, options, metrics } = this.#dependencies
     const error = refusalError(entry, state)
     metrics.count('outbox.refused')
-    options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
+    // If the app does not listen, the edit has left the user's screen without a word.
+    const level = events.hears('write:refused') ? 'warn' : 'error'
+    options.logger[level]?.('a write was refused after its call had resolved: see peer.refused()', {
       code: error.code
     })
     events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })

@@ -34,8 +34,12 @@ const schema = z
 const asynchronous = z.enum(['ada', 'ben']).refine(async () => true)
 
 async function start() {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
+  const warn = vi.fn<(line: string) => void>()
+  // The edits below name `w: 1`, of which the peer warns too.
+  const printed = vi
+    .spyOn(console, 'warn')
+    .mockImplementation((line: string) => (line.includes('r and w') ? undefined : warn(line)))
+  onTestFinished(() => printed.mockRestore())
   const model = defineModel({
     collections: {
       offers: { of, schema },

@@ -1,5 +1,5 @@
 /** `moveEntry`, `moveInBatch`, and the warning for a put with a delete. */
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   counter,
   encrypted,
@@ -13,6 +13,7 @@ import {
   text,
   type Peer
 } from '../../../../src/entry/public.ts'
+import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { ada, clusterOf, cutOff } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster } from '../../authority.ts'
 
@@ -295,9 +296,8 @@ test.each([
   ['of a new object', 0],
   ['without a delete', 0]
 ])('a put of a partly known value %s warns %i times', (how, times) => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
   return alone(async peer => {
+    const warn = vi.spyOn(PublicPeer.internalsOf(peer).engineLink.options.logger, 'warn')
     const from = titles(peer, 'u').in('open')
     const to =
       { 'to a group': from.in('late'), 'to another id': from }[how] ?? titles(peer, 'archive')
@@ -314,6 +314,8 @@ test.each([
       )
       if (!how.endsWith('delete')) await from.delete(id)
     }
-    expect(warn.mock.calls).toEqual(times === 0 ? [] : [[expect.stringContaining('moveEntry')]])
+    expect(warn.mock.calls).toEqual(
+      times === 0 ? [] : [[expect.stringContaining('moveEntry'), expect.anything()]]
+    )
   })
 })
