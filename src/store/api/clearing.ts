@@ -16,7 +16,8 @@ export interface ClearResult {
   /** The number of items that were deleted. */
   readonly deleted: number
   /**
-   * `'kept'` if the owners did not answer. Only the items that this device knows were deleted then.
+   * `'kept'` if the owners did not answer, and the device has deleted the items of its own whole
+   * copy. With only a part of the list, the call rejects with `ERR_NOT_KNOWN_YET`.
    */
   readonly from: Source
 }

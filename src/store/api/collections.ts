@@ -183,14 +183,14 @@ export interface CollectionReads<Value> {
    */
   get(id: string, options?: GetOptions): Promise<Item<Value>>
   /**
-   * Reads all entries in order, whoever stores them. It leaves out the empty id, and an id that
-   * makes the text `list:id` 1,023 or 1,024 bytes long.
+   * Reads all entries in order, whoever stores them.
    *
    * @example for (const { id, value } of (await items.entries()).entries) console.log(id, value)
    */
   entries(options?: EntriesOptions): Promise<Entries<Value>>
   /**
-   * Reads the ids of all entries, in order.
+   * Reads the ids of all entries, in order. If the device may have only some of them, as it may
+   * offline, it rejects with `ERR_NOT_KNOWN_YET`. `entries` gives that part.
    *
    * @example const ids = await items.keys()
    */

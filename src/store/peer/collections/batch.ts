@@ -26,7 +26,7 @@ import type { PlannedWrite, UpdateRound } from '../../sync/requests/update.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import type { Clearings } from './clearing.ts'
-import { entryKey } from './collection-reads.ts'
+import { entryKey, listedKey } from './collection-reads.ts'
 import {
   changedValue,
   mustBeChange,
@@ -345,7 +345,7 @@ class CollectedBatch {
     { list, formats, encode, record }: EntryWriting,
     [id, valueOrChange, options]: readonly unknown[]
   ): void {
-    const entry = entryKey(list, id)
+    const entry = kind === 'delete' ? entryKey(list, id) : listedKey(list, id)
     const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const bytesOf: BatchEntry['bytesOf'] = (siblings, value, isKept) => {
       const writer = this.dependencies.editor.writer(entry, kind === 'put')

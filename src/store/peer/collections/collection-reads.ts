@@ -64,6 +64,21 @@ export function entryKey(
   return fitsOnlyPlainKey ? `${list}:${id}` : [list, id]
 }
 
+/**
+ * The key of an entry that is to get a value. No read of the list finds a plain key, so an id that
+ * needs one is refused. What an earlier release has stored there can be read, moved and deleted.
+ */
+export function listedKey(list: string, id: unknown): readonly [list: string, id: string] {
+  const key = entryKey(list, id)
+  if (typeof key !== 'string') return key
+  throw id === ''
+    ? new StoreError('ERR_KEY_EMPTY', 'The id of an entry must not be empty.')
+    : new StoreError(
+        'ERR_KEY_TOO_LARGE',
+        `An entry's id and the name of its list may have ${keyBytesMax - 3} bytes together.`
+      )
+}
+
 export function checkedId(id: unknown): string {
   if (typeof id === 'string') return id
   throw new StoreError(
@@ -235,7 +250,16 @@ export function collectionReads<Value>(
         )
       ),
     entries: options => entries('entries', options),
-    keys: async options => (await entries('keys', options)).entries.map(({ id }) => id),
+    keys: async options => {
+      const read = await entries('keys', options)
+      if (read.isWhole) return read.entries.map(({ id }) => id)
+      throw new StoreError(
+        'ERR_NOT_KNOWN_YET',
+        'This device may have only a part of the list. Try again when it is online, or call ' +
+          'entries(), which gives that part with isWhole: false.',
+        { details: { list } }
+      )
+    },
     watch: ((id?: string | WatchRangeOptions, options?: WatchOptions) =>
       typeof id === 'object' || id === undefined
         ? watchAll(id)

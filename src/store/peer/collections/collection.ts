@@ -56,6 +56,7 @@ import {
   checkedId,
   collectionReads,
   entryKey,
+  listedKey,
   usableContext,
   withheldContext,
   type ReadDependencies
@@ -230,6 +231,10 @@ export class Collections {
   }
 
   #keyToWrite(list: string, id: string): Key {
+    return this.#dependencies.editor.preparing([list, id], () => listedKey(list, id))
+  }
+
+  #keyToDelete(list: string, id: string): Key {
     return this.#dependencies.editor.preparing([list, id], () => entryKey(list, id))
   }
 
@@ -272,7 +277,7 @@ export class Collections {
       },
       update: this.#updateMethod(list, definition, formats),
       delete: async (id, options) => {
-        const key = this.#keyToWrite(list, id)
+        const key = this.#keyToDelete(list, id)
         return this.#deleteDataTypeEntry(key, formats(id), definition, options)
       }
     }
@@ -434,7 +439,7 @@ export class Collections {
       },
       update: this.#updateMethod(list, definition, formats, encode),
       delete: async (id, context, options) => {
-        const key = this.#keyToWrite(list, id)
+        const key = this.#keyToDelete(list, id)
         const entryFormat = formats(id)
         editor.preparing(key, () => usableContext(context))
         this.#check(key, entryFormat)

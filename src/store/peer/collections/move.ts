@@ -14,7 +14,7 @@ import { keyBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { hasValue } from '../mirror/edits.ts'
 import { openBatches, type BatchDependencies, type Step } from './batch.ts'
-import { entryKey } from './collection-reads.ts'
+import { entryKey, listedKey } from './collection-reads.ts'
 import { changedValue } from './collection.ts'
 import { arrivalFormat, routeOf, type Departure, type Place } from './moved-value.ts'
 
@@ -173,6 +173,7 @@ function checkMove(
   const reader = new OptionReader('move options', options, moveOptions)
   const from = placeOf(source, sourceId)
   const to = placeOf(reader.get('to') ?? source, reader.get('newId') ?? sourceId)
+  listedKey(to.list, to.id)
   const change = reader.get('change') ?? unchanged
   if (typeof change !== 'function') reader.problem('ERR_OPTIONS', 'change must be a function')
   if (from.list === to.list && from.id === to.id)

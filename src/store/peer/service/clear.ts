@@ -51,12 +51,28 @@ export async function clearLists(
     retryOnOverload: request.retryOnOverload,
     signal: request.signal
   })
-  const read = (
+  const read = async (
     list: Uint8Array,
     from: Uint8Array | undefined,
     limit: number
-  ): Promise<RangeResult> =>
-    peer.requests.range({ list, from, to: undefined, limit, reverse: false }, reading)
+  ): Promise<RangeResult> => {
+    const page = await peer.requests.range(
+      { list, from, to: undefined, limit, reverse: false },
+      reading
+    )
+    if (page.isWhole) return page
+    throw new StoreError('ERR_NOT_KNOWN_YET', 'The page may lack items.')
+  }
+  /**
+   * Throws unless the device's copy of the list is whole behind this page too. Say that Ada's phone
+   * has the first 300 of 900 messages. Offline, her clear must fail before it deletes those.
+   */
+  const mustKnowRest = async (list: Uint8Array, first: RangeResult): Promise<void> => {
+    for (let page = first; page.from === 'kept' && page.next !== undefined;) {
+      page = await read(list, page.next, pageItems)
+      peer.run.calls.advanced()
+    }
+  }
   // Other writes to these lists wait until `ended` is called.
   const ended = peer.sync.clearing(lists)
   let deleted = 0
@@ -66,11 +82,13 @@ export async function clearLists(
   try {
     // A list that cannot be cleared or read stops the call before anything is deleted.
     for (list of lists) peer.run.tickets?.mustGrantClearing(list)
-    if (lists.length > 1) for (list of lists) await read(list, undefined, 1)
+    if (lists.length > 1)
+      for (list of lists) await mustKnowRest(list, await read(list, undefined, 1))
     for (list of lists) {
       let next: Uint8Array | undefined
       do {
         const page = await read(list, next, pageItems)
+        if (next === undefined && lists.length === 1) await mustKnowRest(list, page)
         peer.run.calls.advanced()
         // Other writes store their deduplication record in the same commit as their data, so it
         // proves that they are complete (`../tabs/README.md`). A clear takes many commits, so its
@@ -116,7 +134,7 @@ function stoppedAt(list: string | undefined, deleted: number, cause: StoreError)
   const { code, message, outcome, details } = cause
   const why =
     code === 'ERR_NOT_KNOWN_YET'
-      ? 'This device has never read that list. Try again when it is online.'
+      ? 'This device does not have that whole list. Try again when it is online.'
       : message
   return new StoreError(
     code,

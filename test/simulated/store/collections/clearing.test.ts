@@ -1,6 +1,6 @@
 /** Deleting a whole list or collection, and the room that it makes. */
 import { expect, test, vi } from 'vitest'
-import { counter, text, type Peer } from '../../../../src/entry/public.ts'
+import { counter, moveEntry, text, type Peer } from '../../../../src/entry/public.ts'
 import { Requests } from '../../../../src/store/sync/requests/requests.ts'
 import { ada, addTab, ben, clusterOf } from '../../../setup/dynamo/cast.ts'
 
@@ -125,6 +125,50 @@ test('offline, a group that the device has never read stops a clear before it de
       details
     })
     expect([await notes(peer).keys(), peer.sync().snapshot()]).toEqual([['one'], 'refused'])
+  })
+})
+
+test.for([3, 300])(
+  'offline, a device with only the first %i entries of a list neither lists nor clears them as if they were all',
+  async limit => {
+    const cluster = await clusterOf(1)
+    const tab = await addTab(cluster, 0)
+    const chat = (peer: Peer) => peer.collection('chat', { of: text() })
+    await cluster.ask(ada, peer =>
+      peer.batch(batch => {
+        for (let index = 0; index < limit + 5; index++) batch.put(chat(peer), `m${index}`, 'hi')
+      })
+    )
+    await cluster.ask(tab, async peer => {
+      await chat(peer).entries({ limit })
+      peer.cutNetwork(true)
+      await expect(chat(peer).keys()).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+      await expect(chat(peer).clear()).rejects.toMatchObject({
+        code: 'ERR_NOT_KNOWN_YET',
+        outcome: 'none'
+      })
+      expect(await chat(peer).keys({ limit: limit - 1 })).toHaveLength(limit - 1)
+    })
+  }
+)
+
+test('no write makes an entry that a clear would miss, but an old one is read and deleted', async () => {
+  const cluster = await clusterOf(1)
+  await cluster.ask(ada, async peer => {
+    const tags = peer.collection('tags', { of: text() })
+    await tags.put('red', 'x')
+    const codes = { '': 'ERR_KEY_EMPTY', ['x'.repeat(1019)]: 'ERR_KEY_TOO_LARGE' }
+    for (const [id, code] of Object.entries(codes))
+      for (const write of [
+        () => tags.put(id, 'x'),
+        () => tags.update(id, () => 'x'),
+        () => peer.batch(batch => batch.put(tags, id, 'x')),
+        () => moveEntry(tags, 'red', { newId: id })
+      ])
+        await expect(write()).rejects.toMatchObject({ code })
+    await peer.put('tags:', null, (await peer.get(['tags', 'red'])).values[0] as Uint8Array)
+    expect((await tags.get('')).value).toBe('x')
+    expect(await tags.delete('')).toMatchObject({ existed: true })
   })
 })
 
