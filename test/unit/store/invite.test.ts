@@ -203,6 +203,10 @@ test('an old browser reads a good link, and is told that it is too old', () => {
   onTestFinished(() => void vi.unstubAllGlobals())
   vi.stubGlobal('isSecureContext', true)
   checkBrowser()
+  // Firefox 124 has all else, but cannot list its databases.
+  vi.stubGlobal('IDBFactory', Object)
+  expect(checkBrowser).toThrow('Firefox 126')
+  vi.stubGlobal('IDBFactory', undefined)
   vi.stubGlobal('URL', Object.assign(class extends URL {}, { canParse: undefined }))
   expect([readInvite(''), readInvite(link)]).toEqual([undefined, invite])
   expect(checkBrowser).toThrow('This browser is too old')

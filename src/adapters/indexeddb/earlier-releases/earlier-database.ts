@@ -11,11 +11,7 @@ export function isFirstFormat({ objectStoreNames: stores }: IDBPDatabase): boole
   return stores.length === 2 && stores.contains('rows') && stores.contains('meta')
 }
 
-/**
- * True if a copy from an interrupted rebuild may exist (`first-database.ts`). A browser that does
- * not list its databases may always have one.
- */
+/** True if a copy from an interrupted rebuild may exist (`first-database.ts`). */
 export async function mayHaveCopy(location: string): Promise<boolean> {
-  if (!('databases' in IDBFactory.prototype)) return true
   return (await indexedDB.databases()).some(({ name }) => name === copyNameOf(location))
 }
