@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 import '../platforms/nodejs/nodejs-version.ts'
+import { checkAtExit } from '../platforms/nodejs/exit-check.ts'
 import { keepIndexesIn } from '../platforms/nodejs/index-folder.ts'
 import { nodejsPlatform } from '../platforms/nodejs/platform.ts'
 import type { Peer } from '../store/api/peer.ts'
@@ -44,6 +45,7 @@ export async function createPeer(options: PeerOptions): Promise<Peer> {
   const peer = new PublicPeer(engineLink, loadReunion)
   const { storage } = engineLink.options
   if (typeof storage === 'string' && storage !== 'memory') keepIndexesIn(storage, peer)
+  if (engineLink.lastDelivery !== undefined) checkAtExit(engineLink.lastDelivery)
   return peer
 }
 

@@ -86,7 +86,8 @@ export type {
   ForgetOptions,
   ForgetResult,
   ImportOptions,
-  ImportResult
+  ImportResult,
+  StopOptions
 } from '../store/api/device.ts'
 export type { MoveCount, MoveProgress } from '../dynamo/protocol/machine/move-progress.ts'
 export type {

@@ -28,7 +28,7 @@ export async function startPeer(options: Partial<PeerOptions> = {}): Promise<Pee
     listen: ['/ip4/127.0.0.1/tcp/0'],
     ...options
   })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   return peer
 }
 

@@ -150,7 +150,7 @@ export const tabFunctions = {
     for await (const { text, hash } of peer().keys()) keys.push([text ?? '', hash])
     return keys
   },
-  stop: (): Promise<void> => peer().stop(),
+  stop: (): Promise<void> => peer().stop({ discard: true }),
   /** Rows on the disk of a tab whose peer was stopped. */
   async rows(storage: string): Promise<readonly (readonly [string, string])[]> {
     const rows = await rowsOnDisk(indexedDbStorage(storage))

@@ -76,7 +76,7 @@ export async function joinedPeer(
     )
     hasJoined = true
   } catch (error) {
-    await peer.stop()
+    await peer.stop({ discard: true })
     throw error
   }
   return peer
@@ -169,10 +169,12 @@ function isUncontacted(member: MemberInfo): boolean {
 
 /**
  * Leaves the cluster: a client never comes back under its identity, so the others need not wait for
- * it.
+ * it. Each write of a command has waited for its quorum, and the command has reported its failure.
  */
 export async function leave(peer: Peer): Promise<void> {
-  await peer.leave({ signal: AbortSignal.timeout(leaveTimeoutMs) }).catch(() => peer.stop())
+  await peer
+    .leave({ signal: AbortSignal.timeout(leaveTimeoutMs) })
+    .catch(() => peer.stop({ discard: true }))
 }
 
 /**

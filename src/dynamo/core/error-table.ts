@@ -6,7 +6,7 @@
 /** Which class each code belongs to. */
 export interface ErrorTable {
   /**
-   * The key has no bytes.
+   * The key has no bytes, or the id of an entry to write is empty.
    * @remedy Give a key of at least one byte.
    */
   ERR_KEY_EMPTY: 'InvalidArgumentError'
@@ -148,7 +148,8 @@ export interface ErrorTable {
   ERR_READ_QUORUM: 'QuorumError'
   /**
    * The owners of the key or list cannot be reached, and this device keeps no copy of it. So nobody
-   * here can tell whether it has a value.
+   * here can tell whether it has a value. For `keys()` and `clear()`, the device has only a part of
+   * the list.
    * @remedy Show that it is loading, and try again, or `watch` it. To write meanwhile, use a `put`
    * without a context.
    */
@@ -261,9 +262,10 @@ export interface ErrorTable {
   ERR_BACKUP_STALE: 'InvalidArgumentError'
   /**
    * `forget` or `signOut` found writes, text, actions or files that may exist only on this device.
-   * Nothing was deleted, and `details` has the counts.
+   * Nothing was deleted, and `details` has the counts. From `stop` or `leave`, it means that a peer
+   * in memory has ended with such writes, which may be lost.
    * @remedy Try again when a server can be reached, and retry or discard what `session.problems()`
-   * or `peer.refused()` lists. Or pass `force: true` to give this work up.
+   * or `peer.refused()` lists. Or pass `force: true` to give this work up. After a `stop`, make the writes again.
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**
@@ -453,7 +455,7 @@ export interface ErrorTable {
   /**
    * The browser lacks functions that dynamesh needs. You can show the message to the user. Before
    * Chrome 111, Firefox 119 and Safari 16.4, a page's script may fail before it gets this error.
-   * @remedy Use Chrome or Edge 120, Firefox 124, Safari or iOS 17.4, or a later version.
+   * @remedy Use Chrome or Edge 120, Firefox 126, Safari or iOS 17.4, or a later version.
    */
   ERR_BROWSER_TOO_OLD: 'ConfigError'
   /**

@@ -17,6 +17,7 @@ import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
 import { memberCodeWith, type PeerPlatform } from '../../store/peer/service/member-code.ts'
 import { issuedTicket } from '../../store/engine/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
+import type { StopOptions } from '../../store/api/device.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { grantsOfSender, senderOf } from '../../app/keys/action-keys.ts'
@@ -155,7 +156,8 @@ export async function testCluster(): Promise<TestCluster> {
 
 /**
  * A peer whose stop is cut short. A normal stop waits up to `timeoutMs` for a running action, which
- * is a minute here, and too long for a test.
+ * is a minute here, and too long for a test. It also discards unsent writes, since tests often end
+ * offline.
  */
 class TestPeer extends PublicPeer {
   readonly #link: EngineLink
@@ -165,11 +167,13 @@ class TestPeer extends PublicPeer {
     this.#link = link
   }
 
-  override stop(): Promise<void> {
+  override stop(options?: StopOptions): Promise<void> {
     // After `bindingsMsMax`, the engine is stopped directly. A failure of that is ignored here,
     // because `super.stop()` reports it.
     const cutOff = (): void => void this.#link.stop().catch(() => undefined)
-    return super.stop().finally(this.#link.clock.schedule(bindingsMsMax, cutOff))
+    return super
+      .stop({ discard: true, ...options })
+      .finally(this.#link.clock.schedule(bindingsMsMax, cutOff))
   }
 }
 

@@ -127,3 +127,17 @@ export interface DeviceCalls {
    */
   forget(options?: ForgetOptions): Promise<ForgetResult>
 }
+
+/** Options of `stop`. They matter only for a peer with `storage: 'memory'`. */
+export interface StopOptions {
+  /** Stops at once, and gives up the writes that are unsent or refused. @default false */
+  readonly discard?: boolean | undefined
+  /**
+   * How long to wait for unsent writes.
+   * @default as long as they keep arriving, and then the peer's `timeoutMs`. In a group it is 30
+   * seconds while a member or a mailbox is taking them
+   */
+  readonly timeoutMs?: number | undefined
+  /** Ends the wait. The peer stops, and the call rejects if writes are left. */
+  readonly signal?: AbortSignal | undefined
+}

@@ -94,7 +94,6 @@ export interface SentOptions {
   readonly exceptActions?: boolean | undefined
   /**
    * Also waits until another member or a mailbox has the writes, including those made meanwhile.
-   * A script with `storage: 'memory'` needs this, because its writes end with its process.
    * @default false
    */
   readonly shared?: boolean | undefined

@@ -12,7 +12,7 @@ import type {
   RevokeOptions,
   RevokeResult
 } from './access.ts'
-import type { DeviceCalls } from './device.ts'
+import type { DeviceCalls, StopOptions } from './device.ts'
 import type { Live } from '../support/live.ts'
 import type {
   ChangePlan,
@@ -346,9 +346,18 @@ export interface Peer
    * Stops the peer. The data and the place in the ring stay. Calls in flight settle first. Stopping
    * twice is fine.
    *
+   * With `storage: 'memory'`, the writes end with the peer. So it first waits until they are on a
+   * server, or in a group until a member or a mailbox has them. Meanwhile `sync()` shows how far they
+   * are. If some are unsent or refused in the end, the peer stops all the same, and the call rejects
+   * with `ERR_UNSENT_WRITES`. A `process.exit()` before that prints the error, and exits with 1 unless
+   * you name a code. Pass `discard: true` to give the writes up, as at the end of a test.
+   *
+   * A peer in memory does not wait if it is `durable`, or if it is alone and was never given anybody
+   * to join. A `Storage` object of your own is taken to outlast the peer.
+   *
    * @example await peer.stop()
    */
-  stop(): Promise<void>
+  stop(options?: StopOptions): Promise<void>
   /**
    * Why the peer has stopped, or `undefined` while it runs. The error is `ERR_CLOSED` after `stop`,
    * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true. It is
@@ -359,7 +368,7 @@ export interface Peer
    */
   stopped(): Live<StoreError | undefined>
   /**
-   * Stops the peer at the end of a block.
+   * Calls `stop()` at the end of a block, and so rejects if a peer in memory loses writes.
    *
    * @example await using other = await createPeer({ cluster: 'shop', storage: 'memory' })
    */

@@ -58,7 +58,8 @@ import type {
   ForgetOptions,
   ForgetResult,
   ImportOptions,
-  ImportResult
+  ImportResult,
+  StopOptions
 } from '../api/device.ts'
 import type {
   ChangePlan,
@@ -90,7 +91,8 @@ import {
   checkRangeWatch,
   checkRevocation,
   checkScope,
-  checkSignal
+  checkSignal,
+  checkStopping
 } from '../engine/input/call-input.ts'
 import { contextInput, keyBytes, valueBytes } from '../support/key-input.ts'
 import {
@@ -479,7 +481,11 @@ export class PublicPeer extends EventTarget implements Peer {
     return rejecting(() => {
       this.#engineLink.mustRun()
       const caller = { signal: checkSignal('leave', options) }
-      return this.#afterHooks(() => this.#engineLink.call('leave', caller))
+      return this.#afterHooks(async () => {
+        await this.#engineLink.call('leave', caller)
+        // The peer has stopped by now. This rejects if it had refused writes in memory.
+        await this.#engineLink.lastDelivery?.stop({})
+      })
     })
   }
 
@@ -509,8 +515,12 @@ export class PublicPeer extends EventTarget implements Peer {
     return rejecting(() => this.#engineLink.call('forget', {}, checkForgetting(options)))
   }
 
-  stop(): Promise<void> {
-    return this.#afterHooks(() => this.#engineLink.stop())
+  stop(options?: StopOptions): Promise<void> {
+    return rejecting(() => {
+      const checked = checkStopping(options)
+      const { lastDelivery } = this.#engineLink
+      return this.#afterHooks(() => lastDelivery?.stop(checked) ?? this.#engineLink.stop())
+    })
   }
 
   /**

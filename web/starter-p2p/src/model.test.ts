@@ -29,7 +29,7 @@ async function sync(peer: Peer) {
 
 async function device(invite: Invite, { founder = false } = {}) {
   const peer = await createPeer({ ...invite, founder, storage: 'memory', mailbox: true })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   await sync(peer)
   return peer
 }

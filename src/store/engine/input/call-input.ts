@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { clientTicketMsMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
-import type { ImportOptions } from '../../api/device.ts'
+import type { ImportOptions, StopOptions } from '../../api/device.ts'
 import { kindOf } from '../../support/text.ts'
 import { keyBytes, partBytes, type contextInput } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -144,6 +144,17 @@ export function checkForgetting(options: unknown): CheckedForgetting {
     timeoutMs: reader.integer('timeoutMs', undefined, 0, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
     isForced: reader.boolean('force', false),
     isCheckOnly: reader.boolean('checkOnly', false)
+  }
+  reader.finish()
+  return checked
+}
+
+export function checkStopping(options: unknown): StopOptions {
+  const reader = new OptionReader('stop options', options, ['discard', 'timeoutMs', 'signal'])
+  const checked = {
+    discard: reader.boolean('discard', false),
+    timeoutMs: reader.integer('timeoutMs', undefined, 0, timeoutMsMax, 'ERR_TIMEOUT_RANGE'),
+    signal: reader.signal('signal')
   }
   reader.finish()
   return checked

@@ -32,6 +32,7 @@ import {
   type CallName,
   type InputOf
 } from './call-table.ts'
+import { LastDelivery } from './last-delivery.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { EngineLink } from './engine-link.ts'
 import { serviceOf, type Service } from './service.ts'
@@ -56,6 +57,7 @@ export class DirectLink implements EngineLink {
   readonly random: Random
   readonly events: PeerEventEmitter
   readonly stopped: Stopped
+  lastDelivery: LastDelivery | undefined
   readonly #peer: Lifecycle
   readonly #service: Service
   #refused: Live<readonly RefusedWrite[]> | undefined
@@ -101,6 +103,9 @@ export class DirectLink implements EngineLink {
     directLinks.set(peer, this)
     this.options.hooks.engine = engineView(() => this.run)
     this.events.target = peer
+    // A peer with `durable: true` stands for a server, and its writes have waited for their quorum.
+    if (this.options.storage === 'memory' && !this.options.durable)
+      this.lastDelivery = new LastDelivery(this.#peer, () => peer.parts().snapshot())
   }
 
   mustRun(): void {

@@ -18,6 +18,7 @@ import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import type { Live } from '../../support/live.ts'
 import type { Stopped } from '../../engine/runtime/stop-reason.ts'
 import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
+import type { LastDelivery } from './last-delivery.ts'
 import type { GroupState } from '../../api/group.ts'
 
 /**
@@ -66,6 +67,8 @@ export interface EngineLink {
    */
   group(): GroupState | undefined
   stop(): Promise<void>
+  /** Only a peer in memory must deliver its writes before it stops. */
+  readonly lastDelivery?: LastDelivery | undefined
   /** Only a peer that tabs share can go on under its group's new invite link. */
   readonly relinking?: Relinking
 

@@ -128,6 +128,7 @@ export class Lifecycle {
   #endBackoff: () => void = () => undefined
   #stopping: Promise<void> | undefined
   #departure: Departure | undefined
+  #hasLeft = false
   #isCut = false
   readonly #stopped = new AbortController()
   #forgetting: Promise<ForgetResult> | undefined
@@ -197,6 +198,16 @@ export class Lifecycle {
     return this.#phase === 'stopped'
   }
 
+  /** True once `leave` has handed this peer's copies over. */
+  get hasLeft(): boolean {
+    return this.#hasLeft
+  }
+
+  /** True while the app has cut the network. */
+  get isCut(): boolean {
+    return this.#isCut
+  }
+
   /** Aborts when the peer begins to stop. */
   get stopped(): AbortSignal {
     return this.#stopped.signal
@@ -262,6 +273,7 @@ export class Lifecycle {
     while (this.outbox.entries.at.waiting.size > 0) await this.#drainOutbox(signal)
     this.#departure ??= depart(this.run, heirs)
     await this.#departure.left(signal)
+    this.#hasLeft = true
     await this.stop()
   }
 

@@ -62,9 +62,24 @@ function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   )
 }
 
+export function isAlone({ ringPeer }: Dependencies): boolean {
+  return otherMembers(ringPeer).length === 0
+}
+
+/**
+ * True if the replica may have the only copy of a write with which the outbox is done. A full
+ * replica acknowledges all its writes itself. Any other member does so only while it is alone.
+ */
+export function hasOnlyCopies(run: Dependencies): boolean {
+  const { ringPeer, options } = run
+  if (options.isReadOnly) return false
+  if (isFullyReplicated(options)) return holdersOf(run).hasSelfAcknowledged
+  return (ringPeer.member?.index.keys ?? 0) > 0 && (isAlone(run) || mayHaveUnhintedWrites(ringPeer))
+}
+
 /** True for a copy that may be only on this device ({@link Holders.mayBeOnlyHere}). */
 export function mayBeUnsent(run: Dependencies, key: Uint8Array): boolean {
-  const isLoneDevice = !run.options.durable && otherMembers(run.ringPeer).length === 0
+  const isLoneDevice = !run.options.durable && isAlone(run)
   return isLoneDevice || holdersOf(run).mayBeOnlyHere(key)
 }
 
