@@ -10,13 +10,11 @@ import { signatureBytes, signedHashOf } from '../relay-formats/envelope.ts'
 import { deriveKey, mailboxIdIn, readKeyOf } from '../store/mailbox/format/key-derivation.ts'
 import { FirstVisit } from '../store/peer/tabs/first-visit.ts'
 import type { Tab } from '../store/peer/tabs/tab.ts'
-import { scopesOf } from '../store/sync/outbox/sync-scopes.ts'
 import { webAes } from './web-aes.ts'
 
 export function beginFirstVisit(tab: Tab): FirstVisit {
   const { platform: page, options } = tab
   const { secrets, cluster, relays, isReadOnly } = options
-  if (typeof addEventListener === 'function') warnOfWaitingEdits(tab)
   return new FirstVisit(page, options, {
     peerIdOf: peerIdOfSeed,
     openMailbox: async () => {
@@ -36,18 +34,5 @@ export function beginFirstVisit(tab: Tab): FirstVisit {
           verifySignature(publicKey, signedHashOf(segment), segment.subarray(-signatureBytes))
       }
     }
-  })
-}
-
-/**
- * Until the tab first reaches the engine (`isEarly`), its edits are only in memory, and its sync
- * state is `'saving'`. Closing or reloading the page would lose those edits, so the browser is told
- * to ask the user first.
- */
-function warnOfWaitingEdits(tab: Tab): void {
-  const warn = (event: Event): void => event.preventDefault()
-  tab.sync.listeners.add(() => {
-    if (tab.sync.state(scopesOf({})) !== 'saving') removeEventListener('beforeunload', warn)
-    else if (tab.isEarly) addEventListener('beforeunload', warn)
   })
 }

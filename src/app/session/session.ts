@@ -136,7 +136,6 @@ class UserSession implements Session {
     // although the login has not ended at the server.
     signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
     signal.addEventListener('abort', this.#followLogin())
-    addEventListener('beforeunload', this.#beforeUnload, { signal })
   }
 
   sync(): Live<SyncState> {
@@ -227,10 +226,5 @@ class UserSession implements Session {
       before = login
       this.#login.tellRenderedRows(login === 'active' ? this.user : undefined)
     })
-  }
-
-  /** Warns before the page is closed, because an edit needs a moment to reach the disk. */
-  readonly #beforeUnload = (event: Event): void => {
-    if (this.#state.snapshot() === 'saving') event.preventDefault()
   }
 }

@@ -1,6 +1,6 @@
 /**
  * React's hooks that keep a browser's groups in sync, and that say how far they are: a status for
- * the open group, a warning before unsaved edits are lost, a background sync of the groups that are
+ * the open group, a background sync of the groups that are
  * not open, and a name that all members share.
  */
 import { useEffect, useState, useSyncExternalStore } from 'react'
@@ -36,26 +36,12 @@ export function useGroupStatus(group: Group, peer: Peer | undefined): GroupStatu
 }
 
 /**
- * Lets the browser ask before the page closes while an edit is not on the disk yet, as on a slow
- * first visit. The warning lasts until the edit is saved, even if the component unmounts before
- * that.
+ * Does nothing, and can be left out: every page asks before it closes with an unstored edit.
  *
  * @example useUnsavedWarning(useGroupPeer(groups, group.id))
  */
-export function useUnsavedWarning(peer: Peer | undefined): void {
-  const isSaving = useSyncState(peer) === 'saving'
-  useEffect(() => {
-    if (peer !== undefined && isSaving) warnUntilSaved(peer)
-  }, [peer, isSaving])
-}
-
-function warnUntilSaved(peer: Peer): void {
-  const saved = new AbortController()
-  addEventListener('beforeunload', event => event.preventDefault(), { signal: saved.signal })
-  const stop = peer.sync().subscribe(state => state !== 'saving' && saved.abort())
-  if (peer.sync().snapshot() !== 'saving') saved.abort()
-  if (saved.signal.aborted) stop()
-  else saved.signal.addEventListener('abort', stop)
+export function useUnsavedWarning(_peer: Peer | undefined): void {
+  // `createPeer` has seen to it.
 }
 
 /**

@@ -46,7 +46,7 @@ export interface DocStatus {
   /**
    * How far the edits have got, such as `'saving'` or `'on the server'`. It is `'refused'` for as
    * long as there is an `error`. Edits of the document also show in `peer.sync()`, and in the sync
-   * state of the document's list. With a session, the browser asks before it leaves a page that is
+   * state of the document's list. The browser asks before it leaves a page that is
    * `'saving'`.
    */
   readonly sync: SyncState

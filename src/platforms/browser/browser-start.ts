@@ -25,6 +25,7 @@ import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
 import type * as Mailboxes from '../mailboxes.ts'
 import type * as Secret from './browser-secret.ts'
+import { warnOfUnsavedEdits } from './unsaved-warning.ts'
 import { checkBrowser } from '../../store/support/browser-check.ts'
 
 /** The parts of the code that a page may fetch later. */
@@ -70,7 +71,7 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
   const { storage } = checked
   const isStoredInBrowser = typeof storage === 'string' && storage !== 'memory'
   if (!isStoredInBrowser || options.tabs === 'each')
-    return (await loadEngine()).ownPeer(loadMember, options)
+    return warnOfUnsavedEdits(await (await loadEngine()).ownPeer(loadMember, options))
   if (globalThis.navigator?.locks === undefined)
     throw new StoreError(
       'ERR_IDB_UNAVAILABLE',
@@ -148,7 +149,7 @@ export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts):
   const tab = new Tab(platform, checked)
   await tab.start()
   const loadReunion: LoadReunion = () => scripts.engine().then(engine => engine.loadReunion())
-  started.resolve(new PublicPeer(new TabLink(tab), loadReunion))
+  started.resolve(warnOfUnsavedEdits(new PublicPeer(new TabLink(tab), loadReunion)))
   return started.promise
 }
 

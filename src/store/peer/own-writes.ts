@@ -4,12 +4,10 @@
  *
  * The peer's change events cannot serve for this. They come from changes of its replica, and a
  * client has no replica. And if another tab runs the peer, its event may arrive after the call's
- * answer. So this file wraps `engineLink.call`, through which every call goes to the peer's engine.
- * The engine link has no hook of its own for this, so that a page without indexes does not load
- * this code.
+ * answer.
  */
 import type { BatchKey } from '../sync/requests/batch.ts'
-import type { CallName } from './service/call-table.ts'
+import { onOwnWrites } from './own-write-calls.ts'
 import type { EngineLink } from './service/engine-link.ts'
 
 export interface OwnWriteListener {
@@ -19,17 +17,8 @@ export interface OwnWriteListener {
   cleared(list: Uint8Array): void
 }
 
-type Call = (name: CallName, caller: unknown, ...input: readonly unknown[]) => unknown
-
-const writeCalls: ReadonlySet<CallName> = new Set(['put', 'delete', 'update', 'batch', 'clear'])
-
 export function followOwnWrites(engineLink: EngineLink, listener: OwnWriteListener): void {
-  const call = engineLink.call.bind(engineLink) as Call
-  const reporting: Call = (name, caller, ...input) => {
-    const answer = call(name, caller, ...input)
-    if (!writeCalls.has(name)) return answer
-    // A call's first argument is its key, or the keys of a batch, or the lists of `clear`.
-    const [target] = input
+  onOwnWrites(engineLink, (name, target, answer) => {
     const report = (result?: { readonly dot?: string }): void => {
       if (name === 'clear') for (const list of target as Uint8Array[]) listener.cleared(list)
       else if (name === 'batch')
@@ -38,7 +27,5 @@ export function followOwnWrites(engineLink: EngineLink, listener: OwnWriteListen
     }
     // A write that has failed may have been stored all the same.
     void (answer as Promise<{ readonly dot?: string } | undefined>).then(report, () => report())
-    return answer
-  }
-  Object.assign(engineLink, { call: reporting })
+  })
 }

@@ -230,11 +230,8 @@ test('useGroupStatus shows a stuck edit, and useForgetting warns an owner and an
   expect(await groupsOf(ben)).toEqual([])
 })
 
-test('useUnsavedWarning holds the page only while an edit is not on the disk', async () => {
+test('the browser asks before it closes a page, but only while an edit is not on the disk', async () => {
   const { ada } = await owner()
-  await ada.evaluate(() =>
-    hooksTab.renderInGroup((_group, peer) => hooksTab.useUnsavedWarning(peer))
-  )
   const mayClose = () =>
     ada.evaluate(() => dispatchEvent(new Event('beforeunload', { cancelable: true })))
   await eventually(mayClose).toBe(true)

@@ -8,13 +8,7 @@ import {
   ShareDialog,
   SyncStatus
 } from 'dynamesh/groups/dialogs'
-import {
-  useGroupPeer,
-  useOwnName,
-  usePeople,
-  useSharedName,
-  useUnsavedWarning
-} from 'dynamesh/groups/react'
+import { useGroupPeer, useOwnName, usePeople, useSharedName } from 'dynamesh/groups/react'
 import { useGroup, useStopped } from 'dynamesh/react'
 import { useState } from 'react'
 import { Conflicts } from './conflicts.tsx'
@@ -38,7 +32,6 @@ export function List({ group }: { group: Group }) {
   const [search, setSearch] = useState<string>()
   const close = () => setDialog(undefined)
   useSharedName(groups, group, { collection: peer && settingsOf(peer), onError: showError })
-  useUnsavedWarning(peer)
   useOldRelayCheck(peer, canEdit(group))
   // A peer also stops when its list is removed from this device, and this screen then changes anyway.
   if (stopped && stopped.code !== 'ERR_CLOSED') throw stopped
