@@ -52,7 +52,7 @@ export function indexOf<Value, const Key extends IndexKey>(
   collection: IndexableCollection<Value>,
   definition: IndexDefinition<Value, Key>
 ): Index<Value, Key> {
-  const { peer, list, version: valueVersion = 1, isEncrypted = false } = { ...collection }
+  const { peer, list, version: valueVersion = 1, isEncrypted = false, keyIds } = { ...collection }
   if (!(peer instanceof PublicPeer) || typeof collection.decode !== 'function')
     throw new StoreError(
       'ERR_OPTIONS',
@@ -62,7 +62,8 @@ export function indexOf<Value, const Key extends IndexKey>(
   const identity = JSON.stringify([list, name, version, valueVersion])
   const indexes = indexesOfPeers.get(peer) ?? new Map<string, unknown>()
   indexesOfPeers.set(peer, indexes)
-  const key = `${identity}${isEncrypted}`
+  // An index reads by the collection that has made it, so other encryption keys need another.
+  const key = JSON.stringify([identity, isEncrypted, keyIds])
   if (indexes.has(key)) return indexes.get(key) as Index<Value, Key>
   if (indexes.size >= indexesMax)
     throw new StoreError(

@@ -8,7 +8,7 @@ import type { Live } from '../store/support/live.ts'
 /** What an index needs of a collection. Each result of `peer.collection` has it. */
 export type IndexableCollection<Value> = Pick<
   Collection<Value>,
-  'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'
+  'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'keyIds' | 'version'
 >
 
 /**

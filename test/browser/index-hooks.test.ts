@@ -3,8 +3,9 @@ import { createElement, StrictMode } from 'react'
 import { flushSync } from 'react-dom'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test } from 'vitest'
-import { createPeer, number, record, text } from '../../src/entry/browser-split.ts'
+import { createPeer, encrypted, number, record, text } from '../../src/entry/browser-split.ts'
 import { useConflicts, useIndex, useIndexCount, useSearch } from '../../src/entry/indexes-react.ts'
+import { useEntries } from '../../src/entry/react.ts'
 import { eventually } from '../setup/until.ts'
 
 const idsOf = ({ entries }: { entries: readonly { id: string }[] }) =>
@@ -65,4 +66,25 @@ test('a list stays while the user types, and never shows the entries of another 
   show('other', 'fev')
   await untilShown('', 0, '', 0)
   expect(renders.filter(({ found }) => found.entries.length > 0)).toEqual([])
+})
+
+test('a list and a search read by the encryption keys of the latest render', async () => {
+  await using peer = await createPeer({ cluster: 'home', storage: 'memory' })
+  const element = document.createElement('div')
+  const root = createRoot(element)
+  onTestFinished(() => root.unmount())
+  const notesBy = (ids: readonly string[]) => {
+    const keys = ids.map(id => ({ id, key: new Uint8Array(32).fill(id.length) }))
+    return peer.collection('notes', { of: encrypted(text(), keys) })
+  }
+  function Notes({ ids }: { readonly ids: readonly string[] }): string {
+    const notes = notesBy(ids)
+    return `${idsOf(useEntries(notes))} ${idsOf(useSearch(notes, note => note, 'tea'))}`
+  }
+  await notesBy(['old']).put('a', 'tea')
+  await notesBy(['newer']).put('b', 'tea')
+  root.render(createElement(Notes, { ids: ['old'] }))
+  await eventually(() => expect(element.textContent).toBe('a a'))
+  root.render(createElement(Notes, { ids: ['old', 'newer'] }))
+  await eventually(() => expect(element.textContent).toMatch(/^ab (ab|ba)$/))
 })

@@ -5,7 +5,12 @@
  */
 import { use, useEffect, useMemo, useState } from 'react'
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { CollectionReads, LiveEntries, LiveEntry } from '../../store/api/collections.ts'
+import type {
+  Collection,
+  CollectionReads,
+  LiveEntries,
+  LiveEntry
+} from '../../store/api/collections.ts'
 import { firstValue, renderedForQuery } from '../../store/api/first-value.ts'
 import type {
   InitialOption,
@@ -250,11 +255,16 @@ function useRead<Value, State extends Read>(
   open: (collection: CollectionReads<Value>, rendered?: Rendered<Value>) => Live<State>,
   unknown: State
 ): State {
-  const name = JSON.stringify([collection?.list, part])
+  const {
+    keyIds,
+    version
+  }: Pick<Collection<Value>, 'keyIds' | 'version'> = { ...(collection as object) }
+  const name = JSON.stringify([collection?.list, part, keyIds, version])
   // `lastShown` outlasts a change of the limit, so that the rows stay on the screen while more are
   // loaded. It also keeps the first collection object. The app may make a new one in each render,
   // but each object has its own cache of decoded entries, which a switch would lose. `lastShown`
-  // starts anew for another peer, list or part, or for other rendered rows while there is no peer.
+  // starts anew for another peer, list or part, for other encryption keys or another version of the
+  // values, and for other rendered rows while there is no peer.
   const lastShown = useMemo(
     (): LastShown<Value, State> => ({
       rendered: renderedForQuery(initial, collection, part) as Rendered<Value> | undefined

@@ -114,7 +114,7 @@ export function useConflicts<Value>(
   collection:
     | Pick<
         Collection<Value>,
-        'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version' | 'type'
+        'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'keyIds' | 'version' | 'type'
       >
     | undefined,
   { version, ...query }: SearchQuery & Pick<SearchOptions<Value>, 'version'> = {}
@@ -130,9 +130,9 @@ export function useConflicts<Value>(
 
 /** What tells the indexes of two collections apart, as the dependencies of a hook. */
 function identityOf(
-  collection: Pick<Collection<unknown>, 'peer' | 'list' | 'isEncrypted' | 'version'> | undefined
+  collection: Pick<Collection<unknown>, 'peer' | 'list' | 'keyIds' | 'version'> | undefined
 ): readonly unknown[] {
-  return [collection?.peer, collection?.list, collection?.isEncrypted, collection?.version]
+  return [collection?.peer, collection?.list, collection?.keyIds?.join(), collection?.version]
 }
 
 function useIndexOf<Value, Key extends IndexKey>(

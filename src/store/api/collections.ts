@@ -252,6 +252,8 @@ export interface Collection<Value> extends CollectionReads<Value> {
   readonly type?: DataType<Value>
   /** Only there if the data type or the codec is `encrypted`. */
   readonly isEncrypted?: true
+  /** The ids of the keys that `encrypted` was given, in their order. */
+  readonly keyIds?: readonly string[]
   /** The option `version`, if it was given. */
   readonly version?: number | undefined
   /**

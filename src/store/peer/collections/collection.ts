@@ -253,7 +253,7 @@ export class Collections {
     return {
       // The argument `true` says that the entries are of a data type.
       ...collectionReads(this.#dependencies, list, formats, true),
-      ...(isEncrypted(definition.of) && { isEncrypted: true }),
+      ...(isEncrypted(definition.of) && { isEncrypted: true, keyIds: definition.of.keyIds }),
       type,
       version: definition.version,
       in: scope => this.#dataTypeCollection(scopeOf(list, scope), definition),
@@ -398,7 +398,7 @@ export class Collections {
       plain(definition.codec).encode(validated(definition.schema, value as Value, before))
     return {
       ...collectionReads(this.#dependencies, list, this.formats(list, definition, toRead)),
-      ...(isEncrypted(definition.codec) && { isEncrypted: true }),
+      ...(isEncrypted(definition.codec) && { isEncrypted: true, keyIds: definition.codec.keyIds }),
       in: scope => this.#codecCollection(scopeOf(list, scope), definition),
       clear: options => this.#clear(list, formats, options),
       put: async (id, context, ...rest) => {

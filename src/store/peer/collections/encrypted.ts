@@ -59,6 +59,7 @@ export function encrypted<Inner extends Codec<unknown> | DataType<unknown>>(
   const keyring = keyringOf(keys)
   const wrapper: Wrapper<Inner> = {
     inner: codec,
+    keyIds: keyring.map(({ id }) => id),
     wrap: (format, sealer, key) => encryptedFormat(format, keyring, sealer, key)
   }
   return wrapper

@@ -160,6 +160,7 @@ export type Formats<Value> = (id: string, expiresAt?: number) => Format<Value>
 
 /** What `encrypted()` returns: the `inner` codec or data type, and a way to encrypt its format. */
 export interface Wrapper<Inner> extends Encrypted<Inner> {
+  readonly keyIds: readonly string[]
   readonly wrap: <Value>(
     format: Format<Value>,
     sealer: Sealer,
