@@ -289,8 +289,7 @@ const exceptions: readonly Exception[] = [
       'files/reference.ts',
       'app/members/stored.ts',
       'app/members/erasure-orders.ts',
-      'app/quota/stored.ts',
-      'integrations/yjs/editions.ts'
+      'app/quota/stored.ts'
     ]
   },
   {

@@ -62,9 +62,9 @@ export interface ErrorTable {
   ERR_VALUE_MALFORMED: 'CorruptionError'
   /**
    * This device has edited a Yjs document that was deleted at the same time. The edits are stored,
-   * but the text that they build on is gone.
+   * but the text that they build on is gone. Or an open document was edited while `isDeleted` was true.
    * @remedy Offer `details.text`, which has the typed letters, to the user. Then delete
-   * `details.keys` with `force: true`.
+   * `details.keys` with `force: true`. For an open document, call `restore()`, or close it.
    */
   ERR_DELETED: 'NotFoundError'
   /**

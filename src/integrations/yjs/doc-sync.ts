@@ -167,8 +167,15 @@ export class DocSync implements SyncedDoc {
     await this.#saver.saved()
     await this.#manifest.idle()
     if (this.#edits.mayBeUnsent) await this.#progress.answered()
-    const refusal = this.#refusals.error
+    const refusal = this.#refusals.error ?? this.#dependencies.failures.of('deleted')
     if (refusal !== undefined) throw refusal
+  }
+
+  readonly restore = async (): Promise<void> => {
+    if (this.#dependencies.signal.aborted) throw this.#endedError()
+    if (this.#manifest.isDeleted) this.#edits.saveWhole()
+    this.#publishStatus()
+    await this.saved()
   }
 
   readonly stop = async (): Promise<void> => {

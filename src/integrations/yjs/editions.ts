@@ -13,7 +13,8 @@
  * update. The list is therefore disguised as an update that changes nothing: each of its numbers is
  * written as a Yjs client that has deleted no ranges.
  */
-import { Reader, Writer } from '../../dynamo/core/bytes/codec.ts'
+import { Writer } from '../../dynamo/core/bytes/codec.ts'
+import { listIn } from '../../dynamo/core/document-manifest.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { timeOf, type LogRecord } from './log-items.ts'
 
@@ -88,24 +89,4 @@ export function valueOf(counted: readonly number[], deletedUntil: number): Uint8
   const clients = [deletedUntil, ...counted].flatMap(number => [number, 0])
   for (const number of [0, counted.length + 1, ...clients]) out.varint(number)
   return out.finish()
-}
-
-/** `undefined` for any value that {@link valueOf} has not made. */
-export function listIn(
-  value: Uint8Array
-): { readonly counted: readonly number[]; readonly deletedUntil: number } | undefined {
-  const reader = new Reader(value)
-  const numbers: number[] = []
-  try {
-    if (reader.varint() !== 0) return undefined
-    for (const count = reader.varint(); numbers.length < count;) {
-      numbers.push(reader.varint())
-      if (reader.varint() !== 0) return undefined
-    }
-    reader.finish()
-  } catch {
-    return undefined
-  }
-  const [deletedUntil, ...counted] = numbers
-  return deletedUntil === undefined ? undefined : { counted, deletedUntil }
 }

@@ -28,6 +28,7 @@
  *   group of browsers without a server.
  */
 import { encodeStateAsUpdate } from 'yjs'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { strandedError } from './gaps.ts'
@@ -107,9 +108,16 @@ export class Edits {
     return isStoring && this.#components.reader.hasLostEdits
   }
 
+  /** True if the `Doc` has edits that were not saved, because the document was deleted. */
+  get #hasWithheldEdits(): boolean {
+    return this.#dependencies.failures.of('deleted') !== undefined
+  }
+
   save(update: Uint8Array): void {
     const { saver, manifest, progress } = this.#components
-    if (manifest.isDeleted || this.#buildsOnLostEdits) return this.saveWhole()
+    // This device has seen the delete, so the edit is not concurrent with it, and does not win.
+    if (manifest.isDeleted) return void this.#dependencies.failures.raise('deleted', deletedError())
+    if (this.#hasWithheldEdits || this.#buildsOnLostEdits) return this.saveWhole()
     if (this.#renewal === 'seen') this.#renewal = 'due'
     manifest.ensureListed()
     saver.add(update)
@@ -125,6 +133,7 @@ export class Edits {
     reader.savedWhole()
     manifest.rewrite()
     saver.add(encodeStateAsUpdate(this.#dependencies.doc))
+    this.#dependencies.failures.clear('deleted')
     this.#follow()
   }
 
@@ -158,6 +167,8 @@ export class Edits {
     // Catching up with the owners ends an outage, so the next one needs a renewal of its own. That
     // does not hold without a server, where a device catches up only with its own disk.
     if (hasCaughtUp && !this.#components.progress.isPeerToPeer) this.#renewal = 'due'
+    // Somebody else has brought the document back, so Ada's edits since its delete count after all.
+    if (this.#hasWithheldEdits && this.#components.manifest.isListed) this.saveWhole()
     const hasStrandedEdits = this.#dependencies.failures.of('stranded edits') !== undefined
     if (hasCaughtUp || (isCurrent && hasStrandedEdits)) this.#repairOrReport()
     else if (this.mayBeUnsent && this.#components.manifest.isListed && this.#buildsOnLostEdits)
@@ -276,4 +287,12 @@ export class Edits {
     else if (isDocWhole && manifest.isListed && reader.hasLostEdits) this.saveWhole()
     else failures.raise('stranded edits', error)
   }
+}
+
+function deletedError(): StoreError {
+  return new StoreError(
+    'ERR_DELETED',
+    'The document was deleted, so this edit is not saved. Call restore() to save all of it again.',
+    { outcome: 'none' }
+  )
 }

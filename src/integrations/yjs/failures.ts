@@ -10,6 +10,7 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
  *
  * - `saving`: the peer did not take an edit.
  * - `refusal`: the peer took an edit, and the servers have refused it.
+ * - `deleted`: the `Doc` was edited after its document had been deleted.
  * - `reading the log`, `reading the key`: the watch of either has failed.
  * - `log value`, `key value`: a value that is stored there cannot be applied to the document.
  * - `stranded edits`: stored edits build on text that is gone.
@@ -18,6 +19,7 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 const sources = [
   'saving',
   'refusal',
+  'deleted',
   'reading the log',
   'reading the key',
   'log value',

@@ -19,7 +19,8 @@
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { PutResult, UpdateChange, WatchChange } from '../../store/api/requests.ts'
-import { editionsOf, hasEdition, listIn, valueOf } from './editions.ts'
+import { editionsOf, hasEdition, valueOf } from './editions.ts'
+import { listIn } from '../../dynamo/core/document-manifest.ts'
 import type { DocDependencies } from './dependencies.ts'
 import type { Reader } from './reader.ts'
 import type { Put, Saver } from './saver.ts'

@@ -43,12 +43,12 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
 }
 
 /**
- * Deletes a document: first its stored edits, and then its key. Whoever still has it open and edits
- * it saves all of it again. Offline the call fails with `ERR_NOT_KNOWN_YET`, and otherwise like
+ * Deletes a document: first its stored edits, and then its key. Whoever still has it open gets
+ * `isDeleted`, and her further edits are not saved. Offline the call fails with `ERR_NOT_KNOWN_YET`, and otherwise like
  * `Peer.deleteList`. After an error the key still exists, so call it again.
  *
- * To delete all documents of a list, call it for each, and repeat that until `peer.range(list)` is
- * empty.
+ * `peer.deleteList(list)` deletes all documents of a list, with their text. For a document of
+ * release 0.2.0 or earlier, it deletes only the key.
  *
  * An edit that the delete has not seen brings the document back. Say that Ada edits it offline
  * while Ben deletes it. Her edit builds on text that he has deleted, so her device must supply that

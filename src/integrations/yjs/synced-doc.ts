@@ -39,8 +39,8 @@ export interface DocStatus {
   /** True while the `Doc` has what the servers have, and follows their changes. */
   readonly isCaughtUp: boolean
   /**
-   * True if the `Doc` shows a document that has been deleted or has expired since. A further edit
-   * saves all of it again.
+   * True if the `Doc` shows a document that has been deleted or has expired since. Further edits
+   * are not saved, and set `error` to `ERR_DELETED`, until you call `restore()`.
    */
   readonly isDeleted: boolean
   /**
@@ -58,7 +58,7 @@ export interface DocStatus {
    * reload. Those that lacked a permission are sent when the user may write again. If an edit could
    * not be stored, it waits in the `Doc`, and a sign-out warns of it.
    *
-   * `ERR_DELETED` means that edits of this device cannot be shown, because their document was
+   * While `isDeleted` is false, `ERR_DELETED` means that edits of this device cannot be shown, because their document was
    * deleted. Offer `details.text` to the user, and then delete the keys in `details.keys`. Until
    * you do, the error comes back each time the document is opened.
    *
@@ -92,6 +92,13 @@ export interface SyncedDoc {
    * @example await note.saved()
    */
   saved(): Promise<void>
+  /**
+   * Brings a document back while `isDeleted` is true, with all that the `Doc` has. Resolves like
+   * `saved`.
+   *
+   * @example await note.restore()
+   */
+  restore(): Promise<void>
   /**
    * Saves, and ends the sync. Destroying the `Doc` does the same. A `Doc` cannot take an edit back,
    * so if you discard a refused edit while its `Doc` is open, the whole document is saved again. To

@@ -36,10 +36,12 @@ export interface OpenDoc {
   /** True while `doc` has what the servers have, and follows their changes. */
   readonly isCaughtUp: boolean
   /**
-   * True if `doc` shows a document that has been deleted or has expired since. A further edit saves
-   * all of it again.
+   * True if `doc` shows a document that has been deleted or has expired since. Further edits are not
+   * saved, and set `error` to `ERR_DELETED`.
    */
   readonly isDeleted: boolean
+  /** While `isDeleted` is true, this function brings the document back, with all that `doc` has. */
+  readonly restore?: (() => Promise<void>) | undefined
   /**
    * Where the edits are. It is `'refused'` for as long as there is an `error`, and otherwise
    * `undefined` without a `doc`.
@@ -145,5 +147,11 @@ export function useDoc(
   const stopped = stopReason && { sync: 'refused' as const, error: stopReason }
   return opened === undefined
     ? { doc: undefined, awareness: undefined, ...closed, ...stopped }
-    : { doc: opened.doc, awareness: opened.awareness, ...shown, ...stopped }
+    : {
+        doc: opened.doc,
+        awareness: opened.awareness,
+        ...shown,
+        ...stopped,
+        ...(shown.isDeleted && { restore: opened.synced.restore })
+      }
 }

@@ -129,6 +129,37 @@ test.each(['ada', 'ben'] as const)(
   }
 )
 
+test('a keystroke after a delete has arrived brings nothing back, and restore does', async () => {
+  const { cluster, ada, ben } = await friends()
+  const note = await typeInto(cluster, ada, 'x')
+  await cluster.run(10_000)
+  await cluster.ask(ben, peer => deleteDoc(peer, 'note'))
+  await cluster.run(10_000)
+  note.type('!')
+  await cluster.run(10_000)
+  expect(await storedText(cluster, ben)).toBe('')
+  await cluster.ask(ada, () =>
+    expect(note.synced.saved()).rejects.toMatchObject({ code: 'ERR_DELETED' })
+  )
+  await cluster.ask(ada, note.synced.restore)
+  await cluster.run(10_000)
+  expect(await storedText(cluster, ben)).toBe(`${text}x!`)
+  expect(note.synced.status.snapshot()).toMatchObject({ isDeleted: false, error: undefined })
+})
+
+test('deleteList takes the text of its documents along', async () => {
+  const cluster = await clusterOf(1)
+  const note = await openNote(cluster, server, { key: ['notes', 'a'] })
+  note.type(text)
+  await cluster.ask(server, note.synced.stop)
+  await cluster.ask(server, async peer => {
+    const logged = async () => (await peer.range('notes/a:@yjs.5')).entries.length
+    expect(await logged()).toBeGreaterThan(0)
+    expect(await peer.deleteList('notes')).toMatchObject({ deleted: 1 })
+    expect(await logged()).toBe(0)
+  })
+})
+
 test('a note stays deleted if its editor closes as soon as it says so', async () => {
   const { cluster, ada, ben } = await friends()
   const { synced } = await typeInto(cluster, ada, 'x')

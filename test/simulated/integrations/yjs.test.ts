@@ -214,14 +214,16 @@ describe('the log of a document', () => {
     }
   )
 
-  test('gets the whole text again from somebody who types after the document was deleted', async () => {
+  test('gets the whole text again from somebody who types after the document was deleted, and restores it', async () => {
     const cluster = await clusterOf(1)
     const note = await openNote(cluster, ada)
     await typeSlowly(cluster, note, 'abc')
     await cluster.ask(ada, peer => deleteDoc(peer, 'note'))
     await cluster.run(1000)
     expect(await storedText(cluster, ada)).toBe('')
-    await typeSlowly(cluster, note, 'd')
+    note.type('d')
+    await cluster.ask(ada, note.synced.restore)
+    await cluster.run(1000)
     expect([await storedText(cluster, ada), cluster.copyValues(ada, 'note').length]).toEqual([
       'abcd',
       1

@@ -8,7 +8,7 @@
  * list's first items stand in for them. The check is best effort: a failed read lets the write
  * pass.
  */
-import { listIn } from '../../../integrations/yjs/editions.ts'
+import { listIn } from '../../../dynamo/core/document-manifest.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { logOf } from '../../../dynamo/core/document-log.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'

@@ -8,6 +8,8 @@
  * repeats the call: it would delete his item. So a clear stores a *deduplication record* before its
  * first delete, and a repeated call that finds this record is refused.
  */
+import { logOf } from '../../../dynamo/core/document-log.ts'
+import { listIn } from '../../../dynamo/core/document-manifest.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { ClearResult } from '../../api/clearing.ts'
 import type { RangeEntry, RangeResult } from '../../api/requests.ts'
@@ -73,9 +75,33 @@ export async function clearLists(
       peer.run.calls.advanced()
     }
   }
+  /** All deletes end before an error is thrown, so that none runs on behind the failure. */
+  const deleteAll = async ({ entries }: RangeResult, onDeleted?: () => void): Promise<void> => {
+    const deletes = entries.map(async ({ key, context }) => {
+      if ((await peer.requests.delete(key, context, request)).existed) onDeleted?.()
+    })
+    await Promise.allSettled(deletes)
+    await Promise.all(deletes)
+  }
+  /**
+   * Deletes the text of a Yjs document, which is in a list of its own, its *log*. Nothing would lead
+   * to that list once the document's key is deleted.
+   */
+  const deleteLog = async (key: Uint8Array): Promise<void> => {
+    const log = logOf(key)
+    let next: Uint8Array | undefined
+    do {
+      const page = await read(log, next, pageItems)
+      if (next === undefined) await mustKnowRest(log, page)
+      await deleteAll(page, () => (hasDeletedText = true))
+      peer.run.calls.advanced()
+      next = page.next
+    } while (next !== undefined)
+  }
   // Other writes to these lists wait until `ended` is called.
   const ended = peer.sync.clearing(lists)
   let deleted = 0
+  let hasDeletedText = false
   let hasReadLocalCopy = false
   // The loops below share `list`, so that an error can name the list at which it has happened.
   let list = lists[0] as Uint8Array
@@ -99,20 +125,18 @@ export async function clearLists(
           const items = page.entries.map(({ itemText, siblings }) => ({ itemText, siblings }))
           await beforeDeletes({ listIndex: lists.indexOf(list), items })
         }
-        const deletes = page.entries.map(async ({ key, context }) => {
-          if ((await peer.requests.delete(key, context, request)).existed) deleted++
-        })
-        // All deletes of the page end before an error is thrown, so that none is still running when
-        // the caller learns of the failure.
-        await Promise.allSettled(deletes)
-        await Promise.all(deletes)
+        for (const { key, values } of page.entries)
+          if (values.some(value => listIn(value) !== undefined)) await deleteLog(key)
+        await deleteAll(page, () => deleted++)
         // `'kept'` means that the page came from this device's own copies, and not from the owners.
         hasReadLocalCopy ||= page.from === 'kept'
         next = page.next
       } while (next !== undefined)
     }
   } catch (cause) {
-    const error = isStoreError(cause) ? stoppedAt(textOf(list), deleted, cause) : cause
+    const error = isStoreError(cause)
+      ? stoppedAt(textOf(list), deleted, hasDeletedText, cause)
+      : cause
     peer.sync.failed({ list }, error)
     throw error
   } finally {
@@ -130,7 +154,12 @@ function interrupted(): StoreError {
   )
 }
 
-function stoppedAt(list: string | undefined, deleted: number, cause: StoreError): StoreError {
+function stoppedAt(
+  list: string | undefined,
+  deleted: number,
+  hasDeletedText: boolean,
+  cause: StoreError
+): StoreError {
   const { code, message, outcome, details } = cause
   const why =
     code === 'ERR_NOT_KNOWN_YET'
@@ -141,7 +170,7 @@ function stoppedAt(list: string | undefined, deleted: number, cause: StoreError)
     `The list in details.list was not cleared, after ${deleted} deletes. ${why}`,
     {
       cause,
-      outcome: deleted > 0 ? 'indeterminate' : outcome,
+      outcome: deleted > 0 || hasDeletedText ? 'indeterminate' : outcome,
       details: { ...details, list, deleted }
     }
   )
