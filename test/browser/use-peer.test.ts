@@ -22,7 +22,7 @@ function mountApp() {
   const peers = new Set<Peer>()
   onTestFinished(async () => {
     root.unmount()
-    await Promise.all([...peers].map(peer => peer.stop()))
+    await Promise.all([...peers].map(peer => peer.stop({ discard: true })))
   })
   const App = ({
     options,

@@ -85,7 +85,8 @@ class PagePeer {
     // fetch the user's data again.
     const isSignedOutInUse = isInUse && stopReason?.details['isForgotten'] === true
     if (peer !== undefined && (stopReason === undefined || isSignedOutInUse)) return peer
-    await peer?.stop()
+    // That peer has ended already, and this only waits until its storage is closed.
+    await peer?.stop({ discard: true })
     const ticket: PeerOptions['ticket'] = request => this.#ticket(request)
     return this.#createPeer(typeof options.ticket === 'function' ? { ...options, ticket } : options)
   }

@@ -126,6 +126,7 @@ test('a member without a disk waits for no relay in sent', async () => {
   peer.cutNetwork(true)
   await peer.put('plan', null, 'beach')
   await expect(peer.sent()).resolves.toBeUndefined()
+  await peer.stop({ discard: true })
 })
 
 test('a home screen runs only the peers with news or unsent edits, also after a kill', async () => {

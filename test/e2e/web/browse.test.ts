@@ -105,7 +105,7 @@ test('the page shows lists, entries as JSON, siblings and its outbox, and only t
   await panel(page, 'Items').getByText('"title":"Tea"').waitFor()
 
   const apart = await createPeer({ cluster: 'shop', storage: 'memory', listen: [] })
-  onTestFinished(() => apart.stop())
+  onTestFinished(() => apart.stop({ discard: true }))
   await apart.collection('items', { of: item }).put('milk', { title: 'Milk', amount: 3 })
   await server.put(
     ['items:groceries', 'milk'],

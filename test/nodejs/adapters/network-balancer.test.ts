@@ -28,7 +28,7 @@ async function start(terms: Partial<TicketOptions>, options: Partial<PeerOptions
     listen: [],
     ...options
   })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   return peer
 }
 

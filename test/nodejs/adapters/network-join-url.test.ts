@@ -24,7 +24,7 @@ async function start(options: Partial<PeerOptions>): Promise<Peer> {
     listen: [],
     ...options
   })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   return peer
 }
 

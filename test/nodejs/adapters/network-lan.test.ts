@@ -24,7 +24,7 @@ import { eventually, until } from '../../setup/until.ts'
 async function start(options: Partial<PeerOptions>): Promise<Peer> {
   const defaults = { cluster: 'farm', storage: memoryStorage(), partitions: 16, listen: [] }
   const peer = await createPeer({ ...defaults, ...options })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   return peer
 }
 

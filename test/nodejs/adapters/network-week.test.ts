@@ -86,7 +86,7 @@ test(
       const ticket: PeerOptions['ticket'] = ({ peerId }) =>
         issueTicket(key, { cluster: 'shop', peerId, ...terms })
       const peer = await createPeer({ ...shared, ticket, ...options })
-      onTestFinished(() => peer.stop())
+      onTestFinished(() => peer.stop({ discard: true }))
       return peer
     }
     const edge = await start(

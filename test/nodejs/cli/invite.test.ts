@@ -35,7 +35,7 @@ const linkFile = saved('friends.link', `# Our list\r\n${link}\r\n`)
 
 test('start keeps a copy after the founder has gone, and other commands reach it by the link', async () => {
   const founder = await createPeer({ ...invite, storage: 'memory' })
-  onTestFinished(() => founder.stop())
+  onTestFinished(() => founder.stop({ discard: true }))
   await founder.put('cart', null, 'tea')
   const data = join(folder, 'copy')
   const copy = new RunningProgram(['start', '--invite-file', linkFile, '--data', data])
@@ -60,7 +60,7 @@ test('start keeps a copy after the founder has gone, and other commands reach it
 test('a command decrypts the entries of a group whose link was replaced', async () => {
   const group = replaceInvite(createInvite({ relays: relay.url }))
   const member = await createPeer({ ...group, storage: join(folder, 'replaced') })
-  onTestFinished(() => member.stop())
+  onTestFinished(() => member.stop({ discard: true }))
   await secretsOf(member).put('door', { pin: '1234' })
   const environment = { DYNAMESH_INVITE: inviteLink('', group) }
   const words = ['export', '--list', 'secrets', '--timeout', '1m', ...withModel]
@@ -78,7 +78,7 @@ test.each(['full', 'read-only'])(
   async kind => {
     const group = createInvite({ relays: relay.url })
     const founder = await createPeer({ ...group, storage: 'memory', mailbox: true })
-    onTestFinished(() => founder.stop())
+    onTestFinished(() => founder.stop({ discard: true }))
     await founder.put('cart', null, 'tea')
     await until(() => founder.group().snapshot().isInMailbox)
     await founder.stop()

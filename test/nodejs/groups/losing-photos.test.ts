@@ -39,7 +39,7 @@ async function device(needed: GroupFilesOptions['needed'], link?: Invite) {
   onTestFinished(() => relay.stop())
   const invite = { ...(link ?? createInvite({ relays: relay.url })), relays: [relay.url] }
   const peer = await createPeer({ ...invite, storage: 'memory', mailbox: true, founder: true })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   let memory: FileMemory | undefined
   const done = async (): Promise<void> => {}
   const { calls: files } = new RunningFiles(

@@ -73,7 +73,11 @@ export class Visit {
     page.setDefaultTimeout(patienceMs)
     page.on('pageerror', error => this.complaints.push(`uncaught: ${error.message}`))
     page.on('console', message => {
-      if (message.text().startsWith('dynamesh')) this.complaints.push(message.text())
+      // The stories stop relays and replace links, and the peer's logger warns of that.
+      const isOfStory = /^dynamesh: (a mailbox is|a peer was refused|.*\brelay\b)/.test(
+        message.text()
+      )
+      if (message.text().startsWith('dynamesh') && !isOfStory) this.complaints.push(message.text())
     })
   }
 

@@ -24,7 +24,7 @@ async function site(ofServer: object = {}) {
   const common = { cluster: 'shop', authority: authorityOf(key), storage: 'memory', partitions: 64 }
   const start = async (options: object): Promise<Peer> => {
     const peer = await createPeer({ ...common, timeoutMs: patienceMs, ...options })
-    onTestFinished(() => peer.stop())
+    onTestFinished(() => peer.stop({ discard: true }))
     return peer
   }
   const peer = await start({

@@ -37,7 +37,7 @@ async function browser() {
     listen: ['/ip4/127.0.0.1/tcp/0'],
     ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
   })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   const state = { user: 'ada', network: direct, isStorageFull: false }
   const login = () => state.user !== '' && { user: state.user, grants: [] }
   const handle = sessionHandler({ peer, key, login })

@@ -46,6 +46,6 @@ export async function deviceAt(url: string, user: string, keepsTicket = false) {
     ticket: async ({ peerId }) =>
       (kept = keepsTicket && kept ? kept : (await ask(`/tickets/${peerId}`, 'POST')).ticket)
   })
-  onTestFinished(() => peer.stop())
+  onTestFinished(() => peer.stop({ discard: true }))
   return { user, peer, headers }
 }
