@@ -125,8 +125,7 @@ export async function clearLists(
           const items = page.entries.map(({ itemText, siblings }) => ({ itemText, siblings }))
           await beforeDeletes({ listIndex: lists.indexOf(list), items })
         }
-        for (const { key, values } of page.entries)
-          if (values.some(value => listIn(value) !== undefined)) await deleteLog(key)
+        for (const { key } of page.entries.filter(isDocument)) await deleteLog(key)
         await deleteAll(page, () => deleted++)
         // `'kept'` means that the page came from this device's own copies, and not from the owners.
         hasReadLocalCopy ||= page.from === 'kept'
@@ -143,6 +142,10 @@ export async function clearLists(
     ended()
   }
   return { deleted, from: hasReadLocalCopy ? 'kept' : 'owners' }
+}
+
+function isDocument({ values }: RangeEntry): boolean {
+  return values.some(value => listIn(value) !== undefined)
 }
 
 function interrupted(): StoreError {
