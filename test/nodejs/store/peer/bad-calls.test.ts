@@ -325,7 +325,8 @@ describe('a call that is refused leaves everything as it was', () => {
     '$input: $code',
     async ({ code, call }) => {
       const peer = await startPeer()
-      const { context } = await peer.put('k', undefined, 'kept')
+      await peer.put('k', undefined, 'kept')
+      const { context } = await peer.get('k')
       const error = await errorOf(() => call(peer))
       expect(error).toMatchObject({ code, outcome: 'none', class: error.name })
       expect(error.message).not.toMatch(/kept|\[object|undefined,/)
