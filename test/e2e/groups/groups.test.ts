@@ -69,12 +69,13 @@ const sync = (page: Page) =>
     return { unsynced, started: groupsTab.started }
   })
 
-async function likeOffline(page: Page, group: Group): Promise<void> {
+async function likeOffline(page: Page, group: Group): ReturnType<typeof open> {
   const opened = await open(page, group)
   await opened.evaluate(peer => {
     peer.cutNetwork(true)
     return groupsTab.like(peer)
   })
+  return opened
 }
 
 /** A friend's short visit. Returns the likes that she has found. */
@@ -375,7 +376,7 @@ test('edits under an old link that was opened after the new one can still move',
   await visit(next, { likes: true })
   const known = await join(page, next)
   const edited = await join(page, old)
-  await likeOffline(page, edited)
+  const opened = await likeOffline(page, edited)
   const answer = (isTrusted: boolean) =>
     page.evaluate(
       ([link, given]) => groupsTab.groups.join(link, { confirmReplacement: () => given }),
@@ -384,6 +385,9 @@ test('edits under an old link that was opened after the new one can still move',
   expect([await join(page, next), await answer(false)]).toEqual([known, known])
   await answer(true)
   expect(await list(page)).toMatchObject([{ id: edited.id, invite: next }])
+  // The peer has followed the link, still offline, and `sync` leaves an open group to its peer.
+  await expect.poll(() => opened.evaluate(peer => peer.cluster)).toBe(next.cluster)
+  await opened.evaluate(peer => peer.stop())
   expect((await sync(page)).unsynced).toEqual([])
   expect(await visit(next)).toBe(2)
 })
