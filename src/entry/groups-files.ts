@@ -21,7 +21,7 @@ export type {
 /**
  * Makes the option `files` of `openGroups`, which then gives `groups.files`.
  *
- * @example const lists = openGroups({ files: groupFiles({ needed: async () => [] }) })
+ * @example const lists = openGroups({ name: 'lists', files: groupFiles({ needed: async () => [] }) })
  */
 export function groupFiles(options: GroupFilesOptions): GroupsFeature<'files', GroupFilesCalls> {
   return browserFiles(options)

@@ -22,6 +22,6 @@ export type {
 /**
  * The option `history` of `openGroups`, which then gives `groups.history`. It needs the option `people`.
  *
- * @example const lists = openGroups({ relays: 'https://relay.example', people, history })
+ * @example const lists = openGroups({ name: 'lists', relays: 'https://relay.example', people, history })
  */
 export const history: GroupsFeature<'history', GroupHistoryCalls> = browserHistory

@@ -18,6 +18,6 @@ export type {
  * calls `showNotices`. That worker asks each page for its address, so let your own listeners ignore
  * the message `{ type: 'dynamesh:address' }`.
  *
- * @example const lists = openGroups({ relays: 'https://relay.example', people, notifications })
+ * @example const lists = openGroups({ name: 'lists', relays: 'https://relay.example', people, notifications })
  */
 export const notifications: NotificationsFeature = browserNotifications

@@ -27,6 +27,6 @@ export type {
 /**
  * The option `people` of `openGroups`. It is a module of its own, so that other pages do not load it.
  *
- * @example const lists = openGroups({ relays: 'https://relay.example', people })
+ * @example const lists = openGroups({ name: 'lists', relays: 'https://relay.example', people })
  */
 export const people: PeopleFeature = browserPeople

@@ -140,6 +140,14 @@ export interface JoinGroupOptions {
   readonly confirmRelays?: ((relays: readonly string[]) => boolean | Promise<boolean>) | undefined
 }
 
+/** What `restoreGroup` gives. */
+export interface RestoredGroup {
+  /** The id of the group that has the backup's data now. */
+  readonly id: string
+  /** True if the group was founded for this backup, so that it has a new link and no other member. */
+  readonly isNew: boolean
+}
+
 /** A group that `groups.sync` could not bring up to date. */
 export interface UnsyncedGroup {
   /** The id of the group. */

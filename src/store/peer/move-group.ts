@@ -12,6 +12,7 @@
  * An `engineLink` is no invite link, but a peer's channel to its engine.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import type { BackupSource } from '../api/device.ts'
 import type { PeerOptions } from '../api/options.ts'
 import type { Peer } from '../api/peer.ts'
 import { startsFrozen } from '../support/starts-frozen.ts'
@@ -105,17 +106,19 @@ function problemOf(from: PeerOptions | undefined, to: Peer): string | undefined 
 }
 
 /**
- * Rewrites a backup so that it belongs to the new link's cluster. It keeps the entries and the
- * *graves* (the records of garbage-collected deletes). Revocations are dropped, because the old
- * secret has signed them.
+ * Rewrites a backup so that it belongs to another link's cluster. It keeps the entries whose keys
+ * pass `keeps`, and the *graves* (the records of garbage-collected deletes). Revocations are
+ * dropped, because the old secret has signed them.
  */
-async function* renamed(
-  backup: AsyncIterable<Uint8Array>,
-  cluster: string
-): AsyncGenerator<Uint8Array> {
+export async function* renamed(
+  backup: BackupSource,
+  cluster: string,
+  keeps: (key: Uint8Array) => boolean = () => true
+): AsyncGenerator<Uint8Array<ArrayBuffer>> {
   const writer = new BackupWriter()
   let hasHead = false
-  for await (const { head, entries, graves } of readBackup(backup)) {
+  for await (const { head, entries: all, graves } of readBackup(backup)) {
+    const entries = all.filter(({ key }) => keeps(key))
     // An import judges by a backup's cluster time whether it is too old, because an old backup
     // could bring deleted values back. The highest cluster time turns that check off. That is safe,
     // because in a group the graves prevent the return of deleted values, however old the backup

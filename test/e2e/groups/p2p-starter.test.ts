@@ -447,18 +447,36 @@ test('the first screen speaks of iPhones only on an iPhone', async () => {
   await new ListUser(iphone).sees('On an iPhone')
 })
 
-test('a backup file restores a list on an empty phone, offline, and undoes no later delete', async () => {
+test('a backup file has no link, undoes no later delete, and gives an empty phone a new list', async () => {
   const ada = await newUser()
+  await ada.press('You and your devices')
+  await ada.enter('Your name', 'Ada')
   await ada.createList('Groceries', 'Milk', 'Tea')
-  const [download] = await Promise.all([
-    ada.page.waitForEvent('download'),
-    ada.press('List settings', 'Save a backup', 'Close')
-  ])
-  const file = await download.path()
+  const photo = { name: 'tea.png', mimeType: 'image/png', buffer: await ada.page.screenshot() }
+  await ada.press('Edit Tea')
+  await ada.page.locator('dialog input[type=file]').setInputFiles(photo)
+  await ada.page.locator('.thumbnail img').waitFor()
+  await ada.press('Share')
+  const link = await ada.link('Can edit')
+  const save = async (user: ListUser): Promise<string> => {
+    const [download] = await Promise.all([
+      user.page.waitForEvent('download'),
+      user.press('List settings', 'Save a backup', 'Close')
+    ])
+    return download.path()
+  }
+  await ada.press('Close')
+  const file = await save(ada)
+  expect(readFileSync(file).includes(new URL(link).hash)).toBe(false)
+  expect(readFileSync(file).includes('"Ada"')).toBe(true)
   await ada.press('Edit Milk', 'Delete item', 'List settings')
   await ada.page.locator('dialog [type=file]').first().setInputFiles(file)
   await ada.sees('The backup is restored')
   await ada.enter('Add an item', 'Jam')
+  await ada.lists('Tea', 'Jam')
+  await ada.page.goto(`${url}#/`)
+  await ada.sees('New list')
+  await ada.page.locator('[type=file]').setInputFiles(file)
   await ada.lists('Tea', 'Jam')
 
   const next = await newUser()
@@ -466,10 +484,21 @@ test('a backup file restores a list on an empty phone, offline, and undoes no la
   await next.page.context().setOffline(true)
   await next.page.locator('[type=file]').setInputFiles(join(app, 'public/icon.png'))
   await next.sees('not the backup of a list')
-  await next.page.locator('[type=file]').setInputFiles(file)
+  // The starter of 0.10.0 put the link before the same bytes.
+  const buffer = Buffer.concat([Buffer.from(`${link}\n`), readFileSync(file)])
+  const oldFile = { name: 'old.backup', mimeType: 'application/octet-stream', buffer }
+  await next.page.locator('[type=file]').setInputFiles(oldFile)
+  await next.sees('restored as a new list')
   await next.lists('Milk', 'Tea')
+  await next.page.getByRole('heading', { name: 'Groceries' }).waitFor()
   await next.page.context().setOffline(false)
-  await next.lists('Tea', 'Jam')
+  await next.sees('Up to date')
+  expect(readFileSync(await save(next)).includes('"Ada"')).toBe(false)
+
+  await next.press('Share')
+  const ben = await newUser(await next.link('Can edit'))
+  await ben.lists('Milk', 'Tea')
+  await ben.page.locator('.thumbnail img').waitFor()
 })
 
 test('the service worker hides no other page, and refills a cache that was emptied', async () => {

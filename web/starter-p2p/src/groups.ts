@@ -20,7 +20,6 @@ export const groups = openGroups({
   history,
   notifications,
   files: groupFiles({ needed: neededFiles }),
-  // A list stays open when it gets a new link, as after a removal.
   // Apps in other folders of this host, as on GitHub Pages, have lists of their own.
   name: folder === '/' ? undefined : folder,
   relays: oldRelay ? [relay, oldRelay] : relay,

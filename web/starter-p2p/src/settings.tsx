@@ -31,10 +31,7 @@ export function Settings({ group, peer, onClose }: ListDialogProps) {
           {!group.isRemoved && <NotificationSwitch group={group} />}
           <SaveBackup group={group} peer={peer} />
           {!group.isRemoved && <OpenBackup into={group} onDone={onClose} />}
-          <p>
-            A backup file has the items, the photos and the link for editing, so keep it to
-            yourself.
-          </p>
+          <p>Whoever has a backup file can read its items and photos, but cannot join the list.</p>
         </>
       )}
       {group.isOwner && <OpenEdits group={group} onRead={review} />}

@@ -239,6 +239,14 @@ export function open(
   }
 }
 
+/** True if a stored value has the form of an encrypted one. It needs no key, and proves nothing. */
+export function looksEncrypted(bytes: Uint8Array): boolean {
+  const keyId = keyIdOf(bytes)
+  return (
+    bytes[0] === formatVersion && KEY_ID.test(keyId) && bytes.length > 2 + keyId.length + nonceBytes
+  )
+}
+
 function keyIdOf(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(2, 2 + (bytes[1] ?? 0)))
 }
