@@ -17,6 +17,7 @@ function isOnOwnHost(relay: string): boolean {
 }
 
 const askInDialog = (relays: readonly string[]): boolean =>
+  // oxlint-disable-next-line no-alert -- an app with dialogs of its own passes `confirmRelays`
   confirm(`This link connects you to ${relays.join(' and ')}, which will see your address. Go on?`)
 
 /** Resolves to true if the device uses each of these relays already, or its user agrees to them. */
