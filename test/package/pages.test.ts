@@ -249,3 +249,13 @@ test('nginx and Caddy send the same security policy', () => {
   expect(first).toHaveLength(1)
   expect(others).toEqual([first, first, first])
 })
+
+test('each example of a guide names its groups, since the apps of one origin share those without', () => {
+  const calls = pages
+    .filter(page => page.startsWith('docs/guides/'))
+    .flatMap(page => matchesIn(readText(page), /= openGroups\((\{\n[+-]|[^)]*)/g))
+  // A diff shows only the lines that it adds to the call.
+  const wholeCalls = calls.filter(options => !/^\{\n[+-]/.test(options))
+  expect(wholeCalls.length).toBeGreaterThan(2)
+  expect(wholeCalls.filter(options => !options.includes('name:'))).toEqual([])
+})

@@ -499,6 +499,15 @@ test('a backup file has no link, undoes no later delete, and gives an empty phon
   const ben = await newUser(await next.link('Can edit'))
   await ben.lists('Milk', 'Tea')
   await ben.page.locator('.thumbnail img').waitFor()
+  // Ben has only the thumbnail.
+  await ben.page.context().setOffline(true)
+  await ben.press('List settings', 'Save a backup')
+  await ben.sees('No backup was saved')
+  const [partial] = await Promise.all([
+    ben.page.waitForEvent('download'),
+    ben.press('Save without those photos')
+  ])
+  expect(partial.suggestedFilename()).toContain('photos missing')
 })
 
 test('the service worker hides no other page, and refills a cache that was emptied', async () => {

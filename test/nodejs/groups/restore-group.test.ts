@@ -30,7 +30,9 @@ async function start(invite: Invite, storage: string): Promise<Peer> {
 async function backupOf(invite: Invite, write: (peer: Peer) => Promise<unknown>): Promise<Blob> {
   const peer = await start(invite, await temporaryFolder())
   await write(peer)
-  return new Blob(await Array.fromAsync(peer.export()))
+  const chunks: Uint8Array<ArrayBuffer>[] = []
+  for await (const chunk of peer.export()) chunks.push(chunk)
+  return new Blob(chunks)
 }
 
 /** `openGroups` needs a browser, so this lists the groups in memory. Their peers are real. */
@@ -40,7 +42,8 @@ async function deviceWith(...known: readonly (Partial<Group> & Pick<Group, 'invi
   const groups = {
     list: async () => all,
     create: async () => all[all.push({ id: 'new', invite: newInvite() } as Group) - 1],
-    open: (id: string) => start(all.find(group => group.id === id)!.invite, `${root}/${id}`)
+    open: (id: string) =>
+      start((all.find(group => group.id === id) as Group).invite, `${root}/${id}`)
   } as unknown as Groups
   return { groups, restore: (backup: Blob) => restoreGroupIn(groups, backup, undefined) }
 }
@@ -70,7 +73,9 @@ test("a viewer or a removed person gets a new group, without the old group's own
   expect(await device.restore(backup)).toEqual({ id: 'new', isNew: true })
   const peer = await device.groups.open('new')
   expect((await peer.get(['items', '1'])).texts).toEqual(['milk'])
-  expect(await Array.fromAsync(peer.keys())).toHaveLength(1)
+  const keys: unknown[] = []
+  for await (const key of peer.keys()) keys.push(key)
+  expect(keys).toHaveLength(1)
 })
 
 test('a backup that is cut short, or fits two groups, is refused', async () => {

@@ -5,23 +5,36 @@
 import { isStoreError, type Peer } from 'dynamesh'
 import { restoreGroup, type Group } from 'dynamesh/groups'
 import { ActionButton } from 'dynamesh/groups/dialogs'
+import { useState } from 'react'
 import { download, FileButton } from './controls.tsx'
 import { groups, nameOf } from './groups.ts'
 import { listPath } from './route.ts'
 import { showMessage } from './toast.tsx'
 
 const linkBytesMax = 4000
-const lacksPhotos = 'Some photos cannot be downloaded now. Save a backup without them?'
 
 export function SaveBackup({ group, peer }: { group: Group; peer: Peer }) {
+  /** A backup that lacks photos is saved only if the user asks for it again. */
+  const [partial, setPartial] = useState<Blob>()
+  const name = `${nameOf(group)} ${new Date().toISOString().slice(0, 10)}`
   const save = async () => {
     const { backup, missing } = await groups.files.of(peer).export()
-    const isWhole = missing.length === 0
-    if (!isWhole && !confirm(lacksPhotos)) return
-    const day = new Date().toISOString().slice(0, 10)
-    download(backup, `${nameOf(group)} ${day}${isWhole ? '' : ' (photos missing)'}.backup`)
+    setPartial(missing.length > 0 ? backup : undefined)
+    if (missing.length === 0) download(backup, `${name}.backup`)
   }
-  return <ActionButton action={save}>Save a backup</ActionButton>
+  return (
+    <>
+      <ActionButton action={save}>Save a backup</ActionButton>
+      {partial && (
+        <>
+          <p role='alert'>No backup was saved, because some photos cannot be downloaded now.</p>
+          <button onClick={() => download(partial, `${name} (photos missing).backup`)}>
+            Save without those photos
+          </button>
+        </>
+      )}
+    </>
+  )
 }
 
 interface OpenBackupProps {
