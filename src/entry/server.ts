@@ -83,11 +83,15 @@ export function serveUsers(peer: Peer, options: ServeUsersOptions): UserServer {
 }
 
 /**
- * Deletes an entry together with its history and its shared text, as a data protection request
- * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
- * earlier changes that still wait, so remove its data from other services yourself. The files that
- * the entry refers to stay, so read it and its `conflicts` first, and delete them with
- * `mesh.files.delete`. If `eraseEntry` rejects, call it again. `peer` is that of the back end.
+ * Deletes an entry together with its history, its shared text and its files, as a data protection
+ * request demands. The entry may be deleted already. No hook is called for the erasure, or for the
+ * entry's earlier changes that still wait, so remove its data from other services yourself. If
+ * `eraseEntry` rejects, call it again. `peer` is that of the back end.
+ *
+ * From then on the servers refuse each edit of the erased entry, as from a device that was offline.
+ * A new entry may have the same id. The files are those that its value, its conflicts and its history
+ * name, unless they belong to another team or user, or another entry of the collection names them
+ * too. Each server then compacts its store, and the call waits up to ten seconds for its own.
  *
  * As `collection`, pass the exact list that has the entry, with its scope, such as
  * `team.visits.in('2027-03')`. The call may take four seconds, because it waits for history records

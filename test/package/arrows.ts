@@ -300,7 +300,8 @@ const exceptions: readonly Exception[] = [
       'app/server/files-bucket.ts',
       'app/policy/replica-policy.ts',
       'app/validation/enforce.ts',
-      'app/jobs/hooked.ts'
+      'app/jobs/hooked.ts',
+      'app/erasure/entry-locks.ts'
     ]
   },
   {

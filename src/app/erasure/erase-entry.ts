@@ -5,13 +5,15 @@
  * - its *shared text*, a collaborative document, whose edits are in a list of their own (`logOf`);
  * - the queued *change events*, from which back ends call the app's *hooks* (triggers) and write
  *   missing history records;
- * - the rows that *derived lists* (materialized views) have computed from it.
+ * - the rows that *derived lists* (materialized views) have computed from it;
+ * - the files of the store, which keep deleted values (`disk-purge.ts`).
+ *
+ * Its files go too (`entry-files.ts`), and a lock keeps it from coming back (`entry-locks.ts`).
  */
 import { logOf } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { KeyPart } from '../../store/api/keys.ts'
+import type { EntryPath } from '../../dynamo/core/move-traces.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { RangeEntry, RangeResult } from '../../store/api/requests.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -27,7 +29,10 @@ import { digestOf, strandNamed, queueOf } from '../jobs/stored.ts'
 import { stuckList } from '../keys/action-keys.ts'
 import { lastWritesMs, type NamesUnder } from '../members/erasing.ts'
 import { forEachConcurrently, requestsAtOnce } from '../../store/support/semaphore.ts'
-import { eraseAddresses } from './forwarding-addresses.ts'
+import { eraseFiles, type ErasedCollection } from './entry-files.ts'
+import { editionOf, EntryLocks } from './entry-locks.ts'
+import { addressesLeadingTo } from './forwarding-addresses.ts'
+import { forEachIn } from './list-items.ts'
 
 /**
  * Implements `eraseEntry`. The package's entry point has the documentation for users, and supplies
@@ -36,7 +41,7 @@ import { eraseAddresses } from './forwarding-addresses.ts'
 export async function eraseEntryOn(
   namesUnder: NamesUnder,
   peer: Peer,
-  collection: { readonly list: string },
+  collection: ErasedCollection,
   id: string
 ): Promise<void> {
   if (typeof Reflect.get(Object(collection), 'list') !== 'string' || typeof id !== 'string')
@@ -44,10 +49,21 @@ export async function eraseEntryOn(
   // A write's coordinator normally adds a history record for each delete. `writingAs` marks these
   // deletes as an erasure, so that they get none.
   await writingAs({ via: 'erasure' }, async () => {
-    const { hadEvents } = await eraseOnce(peer, collection.list, id)
+    const path: EntryPath = [collection.list, id]
     // A move of an entry leaves a *forwarding address* at its source. That has the entry's id,
     // which can be personal data, so it is erased too.
-    await eraseAddresses(namesUnder, peer, [collection.list, id])
+    const addresses = await addressesLeadingTo(namesUnder, peer, path)
+    const sources = addresses.map(({ source }) => source)
+    const places = [path, ...(await vacantAmong(peer, sources))]
+    // The files go first and the addresses last, so that a repeated call still finds all the rest.
+    await eraseFiles(namesUnder, peer, { collection, id }, places)
+    let hadEvents = false
+    for (const place of places) {
+      await deleteAndLock(peer, place)
+      if ((await eraseOnce(peer, ...place)).hadEvents) hadEvents = true
+    }
+    for (const { key, context } of addresses)
+      await peer.delete(key, context, majorityOf(peer).write)
     const derivedRows = async () =>
       (await deriveHooksOf(peer).rowsWithHistory?.([collection.list, id])) ?? []
     // A history record may still be written after that first pass: by a back end that had already
@@ -56,7 +72,7 @@ export async function eraseEntryOn(
     const isAlone = peer.members().every(({ self }) => self)
     if (!hadEvents && isAlone && (await derivedRows()).length === 0) return
     await pause(realEnvironment, lastWritesMs)
-    await eraseOnce(peer, collection.list, id)
+    for (const place of places) await eraseOnce(peer, ...place)
     await forEachConcurrently(
       await derivedRows(),
       requestsAtOnce,
@@ -64,9 +80,38 @@ export async function eraseEntryOn(
       'continue'
     )
   })
+  await EntryLocks.of(peer).purgeDisks()
   // The erasure must be in the continuous backup before this returns. Devices send their own writes
   // again after a restore, but no device has these deletes, so the entry would come back.
   await backedUp(peer)
+}
+
+/**
+ * Returns the places that the entry has left by a move. Each still has the entry's earlier history,
+ * and an edit that has missed the move would bring the entry back there. A place that has a value
+ * is left out, because that may be another entry with the same id.
+ */
+async function vacantAmong(peer: Peer, sources: readonly EntryPath[]): Promise<EntryPath[]> {
+  const vacant: EntryPath[] = []
+  for (const source of sources)
+    if ((await peer.get(source, majorityOf(peer).read)).values.length === 0) vacant.push(source)
+  return vacant
+}
+
+async function deleteAndLock(peer: Peer, place: EntryPath): Promise<void> {
+  const key = keyBytes(place)
+  const editions = new Set<string>()
+  await forEachIn(peer, logOf(key), {}, async item => editions.add(editionOf(item.itemText ?? '')))
+  await deleteEntry(peer, key)
+  await EntryLocks.of(peer).lock(key, [...editions])
+}
+
+async function deleteEntry(peer: Peer, key: Uint8Array): Promise<void> {
+  const { read, write } = majorityOf(peer)
+  const { siblings, context } = await peer.get(key, read)
+  // An expired value reads as deleted, but is still deleted here. Otherwise the store would delete
+  // it later, as an ordinary write, whose history record would have the value.
+  if (siblings.length > 0) await peer.delete(key, context, write)
 }
 
 async function eraseRow(peer: Peer, list: string, id: string): Promise<void> {
@@ -83,12 +128,9 @@ async function eraseRow(peer: Peer, list: string, id: string): Promise<void> {
  * can still cause an event, and an event can still cause a history record.
  */
 async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEvents: boolean }> {
-  const { read, write } = majorityOf(peer)
+  const { write } = majorityOf(peer)
   const key = keyBytes([list, id])
-  const { siblings, context } = await peer.get(key, read)
-  // An expired value reads as deleted, but is still deleted here. Otherwise the store would delete
-  // it later, as an ordinary write, whose history record would have the value.
-  if (siblings.length > 0) await peer.delete(key, context, write)
+  await deleteEntry(peer, key)
   await peer.deleteList(logOf(key), { w: write.w })
 
   const [collection = ''] = list.split(/[:/]/)
@@ -114,18 +156,4 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     await peer.delete(record.key, record.context, write)
   })
   return { hadEvents }
-}
-
-async function forEachIn(
-  peer: Peer,
-  list: string,
-  bounds: { readonly from: string; readonly to: string },
-  visit: (entry: RangeEntry) => Promise<void>
-): Promise<void> {
-  let from: KeyPart | undefined = bounds.from
-  while (from !== undefined) {
-    const page: RangeResult = await peer.range(list, { ...majorityOf(peer).read, ...bounds, from })
-    await forEachConcurrently(page.entries, requestsAtOnce, visit, 'continue')
-    from = page.next
-  }
 }

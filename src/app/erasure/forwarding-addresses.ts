@@ -1,5 +1,5 @@
 /**
- * Erases the *forwarding addresses* of an entry. A move leaves such a key at its source, which says
+ * Finds the *forwarding addresses* of an entry. A move leaves such a key at its source, which says
  * where the entry went (`dynamo/core/move-traces.ts`). An address has none of the entry's content.
  * But it has the entry's id, which can be personal data, such as a name.
  */
@@ -16,6 +16,8 @@ import { majorityOf } from '../agree/paxos.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 
 interface Address extends Pick<RangeEntry, 'key' | 'context'> {
+  /** The place that the entry has left. */
+  readonly source: EntryPath
   /** The list and id of this address, as JSON. */
   readonly name: string
   /** For each place that this address points to, the `name` that an address there would have. */
@@ -25,23 +27,22 @@ interface Address extends Pick<RangeEntry, 'key' | 'context'> {
 const nameOf = ([list, id]: EntryPath): string => JSON.stringify([addressListOf(list), id])
 
 /**
- * Deletes the address at `path`, and each address that leads there, directly or through others. A
+ * Returns the address at `path`, and each address that leads there, directly or through others. A
  * job that has moved from "new" to "open" and on to "done" has left two. An address in another
  * collection is not searched for, and stays until it expires.
  */
-export async function eraseAddresses(
+export async function addressesLeadingTo(
   namesUnder: NamesUnder,
   peer: Peer,
   path: EntryPath
-): Promise<void> {
+): Promise<readonly Address[]> {
   const addresses = await addressesNear(namesUnder, peer, path[0])
   // This follows the addresses backwards from `path`. Iterating a `Set` also visits the names that
   // are added meanwhile, so the outer loop reaches the start of each chain of moves.
   const erased = new Set([nameOf(path)])
   for (const place of erased)
     for (const { name, next } of addresses) if (next.includes(place)) erased.add(name)
-  for (const { name, key, context } of addresses)
-    if (erased.has(name)) await peer.delete(key, context, majorityOf(peer).write)
+  return addresses.filter(({ name }) => erased.has(name))
 }
 
 /**
@@ -63,7 +64,8 @@ async function addressesNear(
       const page = await peer.range(addressList, { ...majorityOf(peer).read, from })
       for (const { key, context, itemText, siblings } of page.entries) {
         const name = JSON.stringify([addressList, itemText])
-        addresses.push({ key, context, name, next: placesIn(siblings).map(nameOf) })
+        const source = [addressList.slice(0, -addressListOf('').length), itemText ?? ''] as const
+        addresses.push({ key, context, source, name, next: placesIn(siblings).map(nameOf) })
       }
       from = page.next
     } while (from !== undefined)

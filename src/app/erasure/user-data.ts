@@ -46,7 +46,7 @@ const stays = {
   others:
     "Data outside the private collections and the teams, unless the app's onErase deletes it: the account, and what actions have written or claimed.",
   copies: 'Backups, and the copies on her devices and on those of other members.',
-  bytes: 'The deleted bytes in the store of each server, until `dynamesh compact` has run there.'
+  bytes: 'Her keys in the store of each server, until `dynamesh compact` has run there a day later.'
 }
 
 export class UserData {

@@ -25,6 +25,8 @@ import { eraseGroup, lastWritesMs, type NamesUnder } from '../members/erasing.ts
 import { hashOf } from '../model/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { prepareToLeave } from '../members/user-leaving.ts'
+import { fileHooksOf } from './entry-files.ts'
+import { EntryLocks } from './entry-locks.ts'
 import { OrderWorker } from './order-worker.ts'
 import { erasedKey, lockoutIn, type Lockout, type Order } from '../members/erasure-orders.ts'
 import type { Erasure, ServeUsersOptions, UserServer } from '../members/erasure-types.ts'
@@ -51,6 +53,8 @@ export function serveUsersOn(
   // Each login checks the lockout. That read does not insist on a majority of the owners, so that a
   // user who is known here can still log in during an outage.
   sessions.keepOut(isErased)
+  const entryLocks = EntryLocks.of(peer)
+  fileHooksOf(peer).files = files
 
   /** Erases the data under a prefix. The app's `onErase` gets this function as `eraseGroup`. */
   async function erasePrefix(prefix: string): Promise<void> {
@@ -83,6 +87,7 @@ export function serveUsersOn(
     const erasure = await data.survey()
     await onErase?.(user, { eraseGroup: erasePrefix })
     await data.erase()
+    await entryLocks.purgeDisks()
     const dueAt = Math.ceil(realEnvironment.wallMs()) + sweepAfterMs
     await worker.store(`${hashOf(user)}:${entries}`, { type: 'sweep', user, entries, dueAt })
     return erasure

@@ -27,6 +27,8 @@ export const reservedKeys = {
   derived: '@derived.1.',
   /** For each user, the devices that have a ticket. */
   devices: '@devices:',
+  /** The locks of erased entries (`app/erasure/entry-locks.ts`). */
+  erasedEntries: '@erased-entries.1',
   /** The history of each collection (`history-names.ts`). */
   history: '@history.1.',
   /** Queues, runs and schedules (`app/jobs/stored.ts`). */

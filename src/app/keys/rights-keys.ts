@@ -18,13 +18,15 @@ const prefixes = [
 ]
 /**
  * The lists that count by their exact name: all teams, the deleted teams whose data is still being
- * erased, an operator's orders about users, and the back ends' answers to those orders.
+ * erased, an operator's orders about users, the back ends' answers to those orders, and the locks of
+ * erased entries.
  */
 const lists: readonly string[] = [
   reservedKeys.allTeams,
   reservedKeys.erasingTeams,
   reservedKeys.userOrders,
-  reservedKeys.userAnswers
+  reservedKeys.userAnswers,
+  reservedKeys.erasedEntries
 ]
 
 /**

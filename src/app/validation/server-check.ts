@@ -110,9 +110,12 @@ function verdictOf(
   // Reserved keys are checked first, because a grant of the app's own may cover everything.
   const isServerOnly =
     isHistory(name) ||
-    [reservedKeys.jobs, reservedKeys.derived, reservedKeys.modelFields].some(each =>
-      name.startsWith(each)
-    )
+    [
+      reservedKeys.jobs,
+      reservedKeys.derived,
+      reservedKeys.modelFields,
+      reservedKeys.erasedEntries
+    ].some(each => name.startsWith(each))
   if (isServerOnly) return rejected('Only the server writes here.')
   const collection = model.collections.get(name)
   if (collection === undefined) {

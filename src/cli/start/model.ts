@@ -1,4 +1,5 @@
 /** `dynamesh start --model`: the server checks each write of a client by the app's model. */
+import { EntryLocks } from '../../app/erasure/entry-locks.ts'
 import { captureForBackEnds } from '../../app/jobs/hooked.ts'
 import { enforceRules } from '../../app/validation/enforce.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -20,6 +21,7 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
     )
   return peer => {
     const { counts } = enforceRules(namesUnder, peer, rules, onError)
+    EntryLocks.of(peer)
     // The app's hooks run in its back ends. This server only records the changes of the collections
     // that have a hook, for the back ends to process. It records the entries' history too, whose
     // size is added to `counts`, the byte counters of the quotas.

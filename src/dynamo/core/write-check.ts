@@ -93,9 +93,31 @@ export interface WriteCapture {
 }
 
 /**
- * The validator and the capture of a peer. An application may set or replace them while it runs.
+ * The reason of a lock's refusal. A device knows it by its text, and does not rebase the write, since
+ * that could copy a part of the erased entry into a new one with the same id.
+ */
+export const erasedReason = 'This entry has been erased.'
+
+/** A write of a value, as the locks see it. */
+export interface LockedWrite extends Pick<AcceptedWrite, 'key' | 'before' | 'seen'> {
+  /** True if it has waited in a device's outbox, so that no caller waits for its answer. */
+  readonly isBacklog: boolean
+}
+
+/**
+ * Refuses the writes that would bring back what the app has erased. Unlike a validator, it also
+ * checks the writes of members. Its functions run within a step, and must not throw.
+ */
+export interface KeyLocks {
+  covers(key: Uint8Array): boolean
+  verdictOn(write: LockedWrite): Verdict | undefined
+}
+
+/**
+ * The validator, the capture and the locks of a peer. An application may set or replace them while it runs.
  */
 export interface WriteCheck {
   validator: Validator | undefined
   capture?: WriteCapture | undefined
+  locks?: KeyLocks | undefined
 }

@@ -6,6 +6,7 @@
  */
 import type { IslandMode } from '../../dynamo/core/members/island.ts'
 import type { UserLimit } from '../../dynamo/core/members/user-limit.ts'
+import type { CausalContext } from '../../dynamo/core/versions/causal-context.ts'
 import type { WriteCheck } from '../../dynamo/core/write-check.ts'
 import type { Logger } from '../../dynamo/ports/logger.ts'
 import type { IndexRecords } from './index-records.ts'
@@ -69,6 +70,10 @@ export interface EngineView {
    * full disk keeps for urgent writes.
    */
   isNearlyFull(): boolean
+  /** The writes that the `context` of a read of `key` covers. */
+  versionsIn(key: Uint8Array, context: Uint8Array): CausalContext
+  /** Removes the bytes of deleted values from the disk. It rejects while the disk is nearly full. */
+  compact(signal: AbortSignal): Promise<void>
 }
 
 /** A registered symbol, because an app's bundles may each have a copy of this file. */

@@ -111,7 +111,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     // validator cannot check the writes of such a client, so it tells it to try again later.
     if (validator === undefined && grants !== undefined && hasLabels(grants))
       reply(this.#answerOf(noValidatorVerdict))
-    else if (grants !== undefined || capture !== undefined) {
+    else if (grants !== undefined || capture !== undefined || writeCheck.locks?.covers(put.key)) {
       const deadlineMs = this.nowMs + put.timeoutMs
       this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, noRead)
     } else this.dependencies.coordinator.start(client, put, reply)
@@ -119,7 +119,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
 
   /** True if the application validates this put, or records it for a history or a hook. */
   concernsApplication(grants: readonly Grant[] | undefined, key: Uint8Array): boolean {
-    const { validator, capture } = this.dependencies.writeCheck
+    const { validator, capture, locks } = this.dependencies.writeCheck
+    if (locks?.covers(key) === true) return true
     return (grants !== undefined && validator !== undefined) || capture?.covers(key) === true
   }
 
@@ -183,16 +184,20 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
         rewritable: companionKey => this.dependencies.operations.rewritable(companionKey)
       }
     }
-    // Next, a client's write is checked for a missed move, and then by the validator. A member has
-    // no `grants`, and its writes skip both checks.
-    if (grants === undefined) return true
-    const late = lateWriteVerdict(before, delta)
+    // Next, the write is checked for a missed erasure and a missed move, and then by the validator.
+    // A member has no `grants`, and its writes get only the first of these checks.
+    const isBacklog = grants !== undefined && put.madeAtMs !== 0
+    const locked =
+      written.value &&
+      this.dependencies.writeCheck.locks?.verdictOn({ key, before, seen, isBacklog })
+    if (grants === undefined && locked === undefined) return true
+    const late = locked ?? lateWriteVerdict(before, delta)
     // `mayLag` is true if only the local copy was seen, and other owners may have more. The lines
     // after the validator's call decide how wide a read must be before a refusal counts.
     const mayLag = read === noRead && !isAlone
     if (late !== undefined) attempt.verdict = late
     else if (meetsUnreadExpiry(before, delta, seen, wallMs)) attempt.verdict = unreadExpiryVerdict
-    else if (validator === undefined) return true
+    else if (validator === undefined || grants === undefined) return true
     // A record is not whole if it lacks large values, which have rows of their own. The validator
     // cannot judge it, so the write is deferred for now. `#onAnswer` then reads the key, which
     // brings those values, and tries again.

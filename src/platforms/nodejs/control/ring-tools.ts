@@ -16,7 +16,7 @@ import { topKeys, type TopKeys, type TopOptions } from '../../../store/peer/oper
 import type { Peer } from '../../../store/api/peer.ts'
 import { runOf } from '../../../store/peer/service/direct-link.ts'
 import { keyText, printableJson } from '../../../store/support/escape.ts'
-import { compact } from './compacting.ts'
+import { compact } from '../../../store/engine/disk/full-compaction.ts'
 import type { BulkHints } from './many-keys.ts'
 
 export interface TopReport extends Omit<

@@ -25,6 +25,8 @@
  * `delivered` (`entry-state.ts`). It is *accepted* once its caller was told that it is saved. The
  * *view* is what the device shows: its cached copies, with the outbox's entries on top.
  */
+import { erasedReason } from '../../../dynamo/core/write-check.ts'
+import { textOf } from '../../support/text.ts'
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
@@ -522,6 +524,8 @@ export class Sender {
       entry.accept()
       return this.#refuse(entry, 'rejected', outcome)
     }
+    if (outcome.reason !== undefined && textOf(outcome.reason) === erasedReason)
+      return this.#handleFailure(entry, outcome)
     const mayCarryMore = entry.change !== undefined || entries.of(entry.name).length > 1
     if (!mayCarryMore || !this.#isGranted('read', entry)) return this.#handleFailure(entry, outcome)
     // If this read fails, the write is tried again, and the rejection counts only after

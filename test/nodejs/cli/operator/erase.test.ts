@@ -127,8 +127,6 @@ test('the command erases a user down to the bytes, and his offline device brings
 
   mesh.attach(server)
   await when(ben.login(), login => login === 'ended')
-  expect(await wordsIn(data)).toEqual(expect.arrayContaining(['draft', 'booking']))
-  await ok('compact')
   expect(await wordsIn(data)).toEqual(['note', 'of another', 'receipt'])
   await draftsOf(mesh.peer, `${user}a`).clear()
   expect(await kindsNamingUser(mesh.peer)).toEqual([
