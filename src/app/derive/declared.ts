@@ -62,7 +62,7 @@ export function deriveDeclared(
     if (members?.length === 0) return []
     const team = isFromTeams ? scope : undefined
     const about = { id, team, members: members ?? [] }
-    const appRows = rows(source, subgroups === true ? { ...about, subgroups: path } : about)
+    const appRows = rows(source, subgroups === false ? about : { ...about, subgroups: path })
     // If the app's function has returned no array, that is passed on for `view.ts` to report.
     const isArray: boolean = Array.isArray(appRows)
     if (!isArray) return appRows
@@ -106,11 +106,8 @@ export function deriveDeclared(
     // A row of a team collection lies in the same team as its source entry.
     keepsScope: audience === 'team',
     listTargets: audience === 'private' ? listUsers : undefined,
-    // The option `subgroups` has three states. With `true` the view also derives rows from the
-    // source's subscopes, and with `false` it ignores them. Without the option, subscopes are
-    // looked for but give no rows, so that the app gets a warning if there are any.
     listSubscopes: subgroups === false ? undefined : listSubscopes,
-    followsSubscopes: subgroups === true,
+    namesAllPaths: subgroups === true,
     tracesHooks: backEnd.traced.includes(tracedName(into))
   }
   return new Deriver(environment, peer, view, onError)

@@ -17,9 +17,9 @@ import { isVersion, viewOf } from './view.ts'
  * checkpoint, and memory does not grow with the sources.
  *
  * If you call `derive` again with the same peer, `into` and `intoGroups`, as when a module is
- * reloaded, the later call takes those lists over. The earlier derivation pauses if its `rows` or
- * its source differs, and resumes when you stop the later one. So two calls cannot combine two
- * sources in one list, and a call with a second source logs a warning.
+ * reloaded, the later call takes those lists over. The earlier derivation pauses if its `rows`
+ * differs, and resumes when you stop the later one. Two calls cannot combine two sources in one list,
+ * so a call that lacks a source of the earlier one throws `ERR_USAGE`.
  *
  * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
  */

@@ -4,13 +4,10 @@
  * `2027-03` within a team, so those are found by listing the names of the stored lists.
  *
  * A *target* is an output list of the view, and a *source* is an input list. `lists.target` and
- * `lists.source` begin to follow one. A view that does not follow subscopes only warns, once, if
- * there are any.
+ * `lists.source` begin to follow one.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
-import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Dependencies } from './reconciler.ts'
-import { sourceList, type SourcePath, type View } from './view.ts'
 
 const pollMs = { firstMs: 2000, longestMs: 600_000 }
 /**
@@ -21,7 +18,6 @@ const restFactor = 49
 
 export class Discovery {
   readonly #dependencies: Dependencies
-  #hasWarned = false
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
@@ -40,8 +36,7 @@ export class Discovery {
     // to die during a deploy, when B has just started to replace it. So B polls often at first, and
     // then ever more slowly.
     if (view.listTargets !== undefined) this.#poll(() => this.#findTargets(), 'ever slower')
-    if (view.listSubscopes !== undefined)
-      this.#poll(() => this.#findSubscopes(), view.followsSubscopes ? 'steady' : 'ever slower')
+    if (view.listSubscopes !== undefined) this.#poll(() => this.#findSubscopes(), 'steady')
   }
 
   #poll(find: () => Promise<void>, pace: 'steady' | 'ever slower'): void {
@@ -63,27 +58,7 @@ export class Discovery {
 
   async #findSubscopes(): Promise<void> {
     const { lifetime, view, lists } = this.#dependencies
-    if (this.#hasWarned) return
     await lists.scopesKnown()
-    for await (const path of view.listSubscopes?.(lifetime.signal) ?? [])
-      if (view.followsSubscopes === true) lists.source(path)
-      else return this.#warn(path)
+    for await (const path of view.listSubscopes?.(lifetime.signal) ?? []) lists.source(path)
   }
-
-  #warn(path: SourcePath): void {
-    const { lifetime, view } = this.#dependencies
-    if (!this.#hasWarned) lifetime.report(leftOut(view, path))
-    this.#hasWarned = true
-  }
-}
-
-function leftOut(view: View, path: SourcePath): StoreError {
-  const { list } = sourceList(view, path)
-  return new StoreError(
-    'ERR_OPTIONS',
-    `The derived list ${view.into.list} leaves out the subgroups of ${view.from.list}, such as ` +
-      `${JSON.stringify(list)}. Set derived.${view.into.list}.subgroups to true to give their ` +
-      'entries rows, or to false if they should have none.',
-    { details: { list } }
-  )
 }

@@ -1,8 +1,9 @@
 /**
  * `derive` keeps an output list filled with rows that it computes from an input list. This file
- * warns if two calls of it on one peer fill the same output from different inputs. Each call
- * deletes the rows that its own input does not give, so the output never has the rows of both.
+ * refuses a second call on one peer that would fill the same output from another input. Each call
+ * deletes the rows that its own input does not give, so the output would never have those of both.
  */
+import { StoreError } from '../../dynamo/core/errors.ts'
 
 /** The lists of one collection that a derivation reads or writes. */
 export interface Side {
@@ -20,17 +21,26 @@ export interface Flow {
   readonly into: Side
 }
 
-export function warnOfRivals(own: Flow, running: readonly Flow[]): void {
+export function mustHaveNoRival(own: Flow, running: readonly Flow[]): void {
   const rival = running.find(
-    ({ from, into }) => overlap(into, own.into) && JSON.stringify(from) !== JSON.stringify(own.from)
+    ({ from, into }) => overlap(into, own.into) && !includes(own.from, from)
   )
   if (rival !== undefined)
-    // oxlint-disable-next-line no-console -- The rows would be missing unseen.
-    console.warn(
-      'dynamesh: derive: Two calls fill one list from different sources, and each deletes the rows of the ' +
-        'other. Derive each source into a collection of its own, and show both.',
-      { into: own.into.list, from: own.from.list, earlierFrom: rival.from.list }
+    throw new StoreError(
+      'ERR_USAGE',
+      `An earlier call of derive fills ${own.into.list} from another source, and each would delete ` +
+        'the rows of the other. Derive each source into a collection of its own, and show both. ' +
+        'To change the source, stop the earlier derivation first, or restart the server.',
+      { details: { into: own.into.list, from: own.from.list, earlierFrom: rival.from.list } }
     )
+}
+
+/** True if `outer` has all lists of `inner`, as when a later call adds a scope. */
+function includes(outer: Side, { list, scopes }: Side): boolean {
+  const outerScopes = outer.scopes
+  if (outer.list !== list) return false
+  if (typeof outerScopes !== 'object' || typeof scopes !== 'object') return outerScopes === scopes
+  return scopes.every(scope => outerScopes.includes(scope))
 }
 
 function overlap(one: Side, other: Side): boolean {

@@ -44,11 +44,10 @@ export async function rowsWithHistory(
   // The recursion leaves out the views of this collection, so that a cycle of views ends.
   const others = derived.filter(([, { from }]) => from !== collection)
   const rows: EntryKey[] = []
-  for (const [into, { from, subgroups = false }] of derived) {
-    // A view covers entries in subscopes only if it has the option `subgroups`.
-    if (from !== collection || (path.length > 0 && !subgroups)) continue
+  for (const [into, { from, subgroups }] of derived) {
+    if (from !== collection || (path.length > 0 && subgroups === false)) continue
     // If a view reads several lists, a row's id begins with its source's list, as in `firm:ID`.
-    const rowId = isFromTeams || subgroups ? prefixOfPath([scope, ...path]) + id : id
+    const rowId = prefixOfPath([scope, ...path], isFromTeams || subgroups === true) + id
     for await (const target of targetsOf(backEnd, into, scope)) {
       if (collections.get(into)?.history !== undefined) rows.push([target, rowId])
       for (const row of await rowsWithHistory(backEnd, others, [target, rowId])) rows.push(row)

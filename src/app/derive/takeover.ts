@@ -5,7 +5,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { warnOfRivals, type Flow } from './rival-sources.ts'
+import { mustHaveNoRival, type Flow } from './rival-sources.ts'
 import type { Derivation } from './types.ts'
 
 interface Contender {
@@ -39,7 +39,7 @@ export function takeOver(
     new WeakMap())
   const ofPeer = registry.get(peer) ?? new Map<string, Set<Contender>>()
   const running = [...ofPeer.values()].flatMap(each => [...each].at(-1)?.flow ?? [])
-  warnOfRivals(flow, running)
+  mustHaveNoRival(flow, running)
   const lists = JSON.stringify([flow.into.list, flow.into.scopes])
   const contenders = ofPeer.get(lists) ?? new Set<Contender>()
   const own: Contender = { inputs, flow, start, current: start(), isPaused: false }

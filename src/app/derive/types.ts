@@ -95,16 +95,16 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
       readonly id: string
       readonly team: string | undefined
       readonly members: readonly { readonly user: string; readonly role: string }[]
-      /** With the option `subgroups`: `['2027-03']` for a source in `visits.in('2027-03')`. */
+      /** `['2027-03']` for a source in `visits.in('2027-03')`, and otherwise empty. */
       readonly subgroups?: readonly string[]
     }
   ) => readonly { readonly user?: string | undefined; readonly value: Value }[]
   /**
-   * True gives rows to the entries in subscopes of `from` too, such as `visits.in('2027-03')`, and
-   * `rows` then gets `subgroups`. Their ids are `TEAM/SUBGROUP:ID`. For a public source the team is
-   * empty, as in `:ID` and `/2027-03:ID`. The server polls for new subscopes, so their first rows
-   * come some seconds late, and on a busy server up to a minute. False leaves them out in silence.
-   * @default they are left out, and `onError` is told once after each start if there are any
+   * False leaves out the entries in subscopes of `from`, such as `visits.in('2027-03')`. Their rows
+   * have the ids `TEAM/SUBGROUP:ID`, or `@subgroup/SUBGROUP:ID` for a public source. The server polls
+   * for new subscopes, so their first rows come some seconds late, and on a busy server up to a
+   * minute. With an explicit true, the rows of a public source have the ids `:ID` and `/SUBGROUP:ID`.
+   * @default they get rows
    */
   readonly subgroups?: boolean | undefined
   /**

@@ -49,9 +49,10 @@ export interface View {
   readonly keepsScope?: boolean
   /** Lists the scopes of `into` that exist. If a view has this function, it may write any scope. */
   readonly listTargets?: ((signal: AbortSignal) => AsyncIterable<string>) | undefined
+  /** Lists the subscopes of `from`. If a view has this function, their sources get rows too. */
   readonly listSubscopes?: ((signal: AbortSignal) => AsyncIterable<SourcePath>) | undefined
-  /** True if the sources in subscopes get rows too. */
-  readonly followsSubscopes?: boolean
+  /** True if each row's id begins with its source's path, also that of the own list. */
+  readonly namesAllPaths?: boolean
   /**
    * True if writing a row can run a *hook*, the app's trigger after a write. Such a hook may write
    * a source again, which would loop for ever. So each write counts the hooks that have led to it,
@@ -94,9 +95,9 @@ export function viewOf<Source, Value, Group>(options: DeriveOptions<Source, Valu
 export const hasTargetScopes = (view: View): boolean =>
   view.intoGroups !== undefined || view.listTargets !== undefined
 
-/** True if the sources lie in several lists, so that a row's id must say in which. */
+/** False if the rows of the own list have the bare ids of their sources. */
 const hasPrefixes = (view: View): boolean =>
-  view.fromGroups !== undefined || view.followsSubscopes === true
+  view.fromGroups !== undefined || view.namesAllPaths === true
 
 export const targetList = ({ into }: View, scope: string): Lists<unknown> =>
   scope === ownList ? into : into.in(scope)
@@ -107,21 +108,39 @@ export function sourceList({ from }: View, [scope, ...subscopes]: SourcePath): L
 
 /** The id of a row is this prefix, such as `firm:` or `firm/2027-03:`, and the id of its source. */
 export function prefixOf(view: View, path: SourcePath): string {
-  return hasPrefixes(view) ? prefixOfPath(path) : ''
+  return prefixOfPath(path, hasPrefixes(view))
 }
 
-export const prefixOfPath = (path: SourcePath): string =>
-  `${path.map(encodeURIComponent).join('/')}:`
+/**
+ * Where the rows of the own list have bare ids, this begins the id of a subscope's row, as in
+ * `@subgroup/2027-03:ID`. The path alone would not do, because `/wiki/Talk:Home` may be a bare id.
+ */
+const subscopeMark = '@subgroup'
+
+export function prefixOfPath(path: SourcePath, namesOwnList: boolean): string {
+  const prefix = `${path.map(encodeURIComponent).join('/')}:`
+  if (namesOwnList) return prefix
+  return path.length > 1 ? subscopeMark + prefix : ''
+}
 
 /** Parses a row's id. Returns `undefined` if the id names no source, and such a row is deleted. */
 export function originOf(view: View, rowId: string): Origin | undefined {
-  if (!hasPrefixes(view)) return { path: [ownList], id: rowId }
   const prefix = rowId.slice(0, rowId.indexOf(':') + 1)
+  const path = pathIn(view, prefix)
+  if (path !== undefined) return { path, id: rowId.slice(prefix.length) }
+  return hasPrefixes(view) ? undefined : { path: [ownList], id: rowId }
+}
+
+/** The path whose rows have this prefix, if the view reads such a list. */
+function pathIn(view: View, prefix: string): SourcePath | undefined {
+  const names = prefix.slice(hasPrefixes(view) ? 0 : subscopeMark.length, -1)
   try {
-    const [scope = '', ...subscopes] = prefix.slice(0, -1).split('/').map(decodeURIComponent)
-    if (subscopes.length > 0 && view.followsSubscopes !== true) return undefined
+    const [scope = '', ...subscopes] = names.split('/').map(decodeURIComponent)
+    const isRead =
+      (subscopes.length === 0 || view.listSubscopes !== undefined) &&
+      (hasPrefixes(view) || scope === ownList)
     const path: SourcePath = [scope, ...subscopes]
-    return prefixOf(view, path) === prefix ? { path, id: rowId.slice(prefix.length) } : undefined
+    return isRead && prefixOf(view, path) === prefix ? path : undefined
   } catch {
     return undefined
   }
@@ -138,7 +157,7 @@ export function layoutOf(view: View): string {
   const scopes = [view.fromGroups, view.intoGroups].map((given): unknown =>
     given !== undefined && 'changes' in given ? Reflect.get(given, 'list') : given?.toSorted()
   )
-  const shape = [hasPrefixes(view), hasTargetScopes(view), view.keepsScope, view.followsSubscopes]
+  const shape = [hasPrefixes(view), hasTargetScopes(view), view.keepsScope, view.namesAllPaths]
   return digestOf([view.from.list, scopes, shape])
 }
 

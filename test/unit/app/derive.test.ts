@@ -218,18 +218,21 @@ test.each(['the same', 'other'])(
 )
 
 test.each([
-  ['repairs', ['ben'], 0],
-  ['inspections', ['ada'], 0],
-  ['inspections', ['ben'], 1],
-  ['inspections', ['ada', 'ben'], 1]
-])("after Ben's repairs, deriving %s for %j warns %i times", (name, intoGroups, times) => {
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
-  onTestFinished(() => warn.mockRestore())
+  ['repairs', ['ben'], undefined],
+  ['inspections', ['ada'], undefined],
+  ['inspections', ['ben'], 'ERR_USAGE'],
+  ['inspections', ['ada', 'ben'], 'ERR_USAGE']
+])("after Ben's repairs, deriving %s for %j fails with %s", async (name, intoGroups, code) => {
   const listOf = (list: string) => testing.server.collection(list, { of: text() })
-  const into = listOf('mine')
-  derive(testing.server, { from: listOf('repairs'), into, intoGroups: ['ben'], rows: () => [] })
-  derive(testing.server, { from: listOf(name), into, intoGroups, rows: () => [] })
-  expect(warn).toHaveBeenCalledTimes(times)
+  const start = async (from: string, scopes: string[]) =>
+    void derive(testing.server, {
+      from: listOf(from),
+      into: listOf('mine'),
+      intoGroups: scopes,
+      rows: () => []
+    })
+  await start('repairs', ['ben'])
+  expect(await start(name, intoGroups).catch((error: { code: string }) => error.code)).toBe(code)
 })
 
 test('wrong options fail the call', () => {

@@ -29,12 +29,11 @@ async function careApp(options: BackgroundOptions<typeof model>) {
   return { peer: app.peer, visits: team('firm').visits, rows, errors }
 }
 
-test('with subgroups, the entries at any depth have rows with distinct ids', async () => {
+test('the entries at any depth have rows with distinct ids', async () => {
   const { visits, rows, errors } = await careApp({
     derived: {
       rota: {
         from: 'visits',
-        subgroups: true,
         rows: (_, about) => forAda(`${about.subgroups?.join()}`)
       }
     }
@@ -46,22 +45,39 @@ test('with subgroups, the entries at any depth have rows with distinct ids', asy
   expect([await rows(), errors]).toEqual([['firm/03:1 = 03', 'firm:1 = '], []])
 })
 
-test.each([
-  [undefined, [{ code: 'ERR_OPTIONS', details: { list: 'visits:firm:03' } }]],
-  [false, []]
-])('with subgroups: %s, a subgroup has no rows', async (subgroups, told) => {
+test('with subgroups: false, a subgroup has no rows', async () => {
   const { visits, rows, errors } = await careApp({
-    derived: { rota: { from: 'visits', subgroups, rows: forAda } }
+    derived: { rota: { from: 'visits', subgroups: false, rows: forAda } }
   })
   for (const month of ['03', '04']) await visits.in(month).put('1', 'Tea')
-  expect([await rows(), errors]).toMatchObject([[], told])
+  expect([await rows(), errors]).toEqual([[], []])
+})
+
+test.each([
+  [undefined, ['/03:1', '@subgroup/03:1']],
+  [true, ['/03:1', ':/03:1']]
+])('with subgroups: %s, the rows of a public source keep their ids', async (subgroups, ids) => {
+  const open = defineModel({
+    collections: { pages: { of: text() }, titles: { of: text() } },
+    public: { pages: 'read', titles: 'read' }
+  })
+  const app = await testApp({
+    model: open,
+    derived: { titles: { from: 'pages', subgroups, rows: (value: string) => [{ value }] } }
+  })
+  onTestFinished(app.stop)
+  const { pages, titles } = collectionsOf(app.peer, open).everyone
+  await pages.put('/03:1', 'Tea')
+  await pages.in('03').put('1', 'Jam')
+  await app.settled()
+  expect(await titles.keys()).toEqual(ids)
 })
 
 test.each([undefined, true])('with subgroups: %s, shared text is no subgroup', async subgroups => {
   const { peer, visits, rows, errors } = await careApp({
     derived: { rota: { from: 'visits', subgroups, rows: forAda } }
   })
-  const list = subgroups === true ? visits.in('03') : visits
+  const list = visits.in('03')
   await peer.put([logOf(keyBytes([list.list, '1'])), 'edit'], null, 'Tea')
   expect([await rows(), errors]).toEqual([[], []])
 })
