@@ -11,11 +11,17 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 export class TaskGroup {
   readonly #calls: Promise<unknown>[] = []
   #failed: Promise<never> | undefined
+  #hasRefusedCall = false
   readonly #outcomes = { completed: 0, failed: 0 }
 
   /** How many of the calls have ended in each way. */
   get outcomes(): Readonly<Record<'completed' | 'failed', number>> {
     return this.#outcomes
+  }
+
+  /** True if each call that the function has asked for has ended without an error. */
+  get isComplete(): boolean {
+    return !this.#hasRefusedCall && this.#outcomes.completed === this.#calls.length
   }
 
   /**
@@ -25,6 +31,7 @@ export class TaskGroup {
    * twice.
    */
   add<Result>(begin: () => Promise<Result>): Promise<Result> {
+    this.#hasRefusedCall ||= this.#failed !== undefined
     if (this.#failed !== undefined) return this.#failed
     const call = begin()
     call.then(

@@ -15,10 +15,10 @@ export interface StartJobOptions {
   /** When it runs, as a `Date` or in milliseconds since 1970. @default now */
   readonly at?: Date | number | undefined
   /**
-   * Of all starts of one job with this id, only the first that is due runs. The id is remembered
-   * for 60 days after that run. So a reminder that may be moved, or a job that starts itself again,
-   * needs its time in its id. If you schedule a start for later under an id that is taken,
-   * `onError` gets `ERR_CONFLICT`. It gets that only once for each job's name.
+   * A job runs once for each id. A start for later takes the place of one that is not due yet, so
+   * that is how you move a reminder. The id is remembered for 60 days after the run, so a job that
+   * starts itself again needs its time in its id. If you schedule a start for later under an id that
+   * has run, `onError` gets `ERR_CONFLICT`. It gets that only once for each job's name.
    * @default each start runs
    */
   readonly id?: string | undefined

@@ -154,10 +154,15 @@ export class Steps {
           'ERR_USAGE',
           'startJob needs startServer or testApp, with the option jobs.'
         )
-      await start(name, input, options, content => {
+      const nextId = (content: string): string => {
         this.#jobStarts.add(content, 1)
         return this.#optionsOf('job', content, this.#jobStarts.get(content)).requestId
-      })
+      }
+      const enqueue = (): Promise<void> => start(name, input, options, nextId)
+      // A delayed start with an id replaces the waiting job, so it is recorded like a step. Otherwise
+      // a retry of Ada's action would move a reminder back that Ben has moved since.
+      if (options?.id === undefined || options.at === undefined) await enqueue()
+      else await this.#runOrReplay(name, nextId(JSON.stringify([name, options.id])), enqueue)
     })
 
   /**

@@ -20,7 +20,7 @@ import { deriveHooksOf, rowsWithHistory } from '../derive/row-histories.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { declaredIn, type Declared } from './declarations.ts'
-import { captureForBackEnds, publishHooked } from './hooked.ts'
+import { captureForBackEnds, hookedNames, publishHooked } from './hooked.ts'
 import { jobStartOf } from './job-run.ts'
 import { ChangeCapture, keepsHistory } from './change-capture.ts'
 import { publishSchedules } from './schedule-names.ts'
@@ -42,6 +42,11 @@ export interface BackgroundDependencies {
    * schedules as removed.
    */
   readonly provenApp?: Promise<void> | undefined
+  /**
+   * The same for a process without the option `onChange`. Until this resolves, the app's published
+   * hooks stay, and the writes of this process queue events for them.
+   */
+  readonly provenHookless?: Promise<void> | undefined
 }
 
 export interface Background {
@@ -49,13 +54,15 @@ export interface Background {
   readonly derivations: readonly DeclaredDerivation[]
   readonly worker: Worker | undefined
   readonly capture: ChangeCapture | undefined
+  /** Resolves when the process knows for which writes to queue events. It never rejects. */
+  readonly ready: Promise<void>
   /** Resolves when the calls under way have ended. */
   stop(): Promise<void>
 }
 
 export function startBackground(given: BackgroundDependencies, declared: Declared): Background {
   const dependencies = workerDependencies(given, declared)
-  const { peer, environment, model, hooks } = dependencies
+  const { peer, environment, model, hooks, counts } = dependencies
   const lifetime = abortOnStop(peer)
   const basics = { ...given, environment, signal: lifetime.signal }
   const start = jobStartOf(dependencies, new ReusedIdDetector(dependencies))
@@ -67,10 +74,25 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   const traced = tracedNames(declared.derived, hooks.keys())
   const isCapturing = hooks.size > 0 || keepsHistory(model)
   const hooked = new Set([...hooks.keys(), ...traced])
-  const capture =
-    model && isCapturing ? new ChangeCapture(peer, model, hooked, dependencies.counts) : undefined
+  const capture = model && isCapturing ? new ChangeCapture(peer, model, hooked, counts) : undefined
   captureWrites(peer, capture)
-  if (model !== undefined) void publishHooked(basics, [...hooked])
+  let isProven = given.provenHookless === undefined
+  const takeOverHooks = (): void => {
+    if (model === undefined || lifetime.signal.aborted) return
+    if (!isProven) captureWrites(peer, capture)
+    isProven = true
+    void publishHooked(basics, [...hooked])
+  }
+  async function captureForApp(): Promise<void> {
+    // If the names cannot be read, as during an outage, the events are queued by the declared ones.
+    const names = await hookedNames(basics).catch(() => [])
+    if (model === undefined || isProven || lifetime.signal.aborted) return
+    if (names.some(name => !hooked.has(name)))
+      captureWrites(peer, new ChangeCapture(peer, model, new Set([...names, ...hooked]), counts))
+  }
+  if (isProven) takeOverHooks()
+  else void given.provenHookless?.then(takeOverHooks)
+  const ready = model === undefined || isProven ? Promise.resolve() : captureForApp()
   const publish = (): Promise<boolean> =>
     publishSchedules(basics, [...declared.schedules.values()], Math.floor(dependencies.nowMs()))
   const published = given.provenApp?.then(publish) ?? publish()
@@ -96,6 +118,7 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   return {
     worker,
     capture,
+    ready,
     derivations,
     jobs: {
       start: async (name, input, options) => {

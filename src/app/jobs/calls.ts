@@ -12,6 +12,8 @@ import { jobSenderPrefix } from '../keys/action-keys.ts'
 import type { Strand } from '../runtime/strands.ts'
 import { writingAs, type Author } from '../../store/extension/write-author.ts'
 import { recordExpiry, runSteps, type RetryState } from '../actions/attempt.ts'
+import type { TaskGroup } from '../actions/begun-calls.ts'
+import { orderItem } from '../actions/operator.ts'
 import { Steps } from '../actions/steps.ts'
 import { stuckAfterAttempts, type StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
@@ -35,10 +37,12 @@ export interface Call {
   readonly author: Author & { readonly via: 'job' | 'hook'; readonly name: string }
   /** The attempts of all back ends, this one included. @default those of this back end */
   readonly attempts?: number
-  readonly timeoutMs?: number
+  readonly timeoutMs?: number | undefined
 }
 
 const retryAfterMsMax = 86_400_000
+/** A function that has not ended after this time counts as hung, and is called again. */
+const lateRunMsMax = 86_400_000
 
 /** A failure of the app's function, of which `onError` has been told. */
 export class FailedCall extends Error {
@@ -55,7 +59,18 @@ export class FailedCall extends Error {
 
 type CallRetryState = Pick<RetryState, 'failures' | 'unrecorded' | 'results'> & {
   readonly id: string
+  last?: Run
 }
+
+/** One run of the app's function. Nothing can stop it, so it may outlast its attempt's timeout. */
+interface Run {
+  state: 'running' | 'succeeded' | 'failed'
+  readonly tasks: TaskGroup
+  readonly beganMs: number
+  /** True if the operator's order to retry was there when it began. */
+  readonly wasOrdered: boolean
+}
+
 /**
  * What each strand remembers between the attempts at its current call: the number of failures, and
  * the results of the steps so far.
@@ -78,6 +93,18 @@ export async function callApp(
   const known = retryStates.get(strand)
   const retryState: CallRetryState =
     known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
+  const { last } = retryState
+  const beganMs = environment.monotonicMs()
+  const isOrdered = dependencies.stuck.has(orderItem(stuckNameOf(call.item), 'retry'))
+  // A newsletter takes 90 seconds, so its attempt times out while the function goes on. Another call
+  // would mail everybody again, and time out too. So the late run is waited for, and its success
+  // counts. An app's own `timeoutMs` and an operator's order both ask for a new run.
+  if (last?.state === 'succeeded' && last.tasks.isComplete) return
+  const isAwaited =
+    last?.state === 'running' &&
+    beganMs - last.beganMs < lateRunMsMax &&
+    isOrdered === last.wasOrdered
+  if (isAwaited && call.timeoutMs === undefined) throw new FailedCall(undefined)
   const report = (error: unknown): void =>
     dependencies.failed({ stage: 'apply', action: subjectOf(call), error })
   // `isRepeated` says that an earlier attempt may have run some of the steps. That is assumed
@@ -99,11 +126,21 @@ export async function callApp(
     step,
     startJob
   }
-  const beganMs = environment.monotonicMs()
+  const run: Run = { state: 'running', tasks, beganMs, wasOrdered: isOrdered }
+  retryState.last = run
+  const callFunction = async (): Promise<void> => {
+    try {
+      await work(tools)
+      run.state = 'succeeded'
+    } catch (error) {
+      run.state = 'failed'
+      throw error
+    }
+  }
   try {
     // The function's writes are attributed to `author`. `runSteps` adds the timeout, and waits for
     // the steps that the function has begun.
-    await writingAs(author, () => runSteps(dependencies, tasks, () => work(tools), call.timeoutMs))
+    await writingAs(author, () => runSteps(dependencies, tasks, callFunction, call.timeoutMs))
   } catch (error) {
     if (dependencies.signal.aborted) throw error
     retryStates.set(strand, retryState)

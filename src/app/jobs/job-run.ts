@@ -22,6 +22,7 @@ import {
   keyOf,
   strandNamed,
   nameOf,
+  queueOf,
   sortKeyAt,
   runKey,
   timeOf,
@@ -95,10 +96,35 @@ export function jobStartOf(
     // `depth` counts the hooks (triggers after a write) in a row that have led to this job, to
     // detect a loop. A delayed job, such as tomorrow's reminder, begins a new count.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
-    // Warns the app if a job has this id already, with another time or input.
-    if (chosenId !== '' && !isDue) await reusedIds.check(name, dueAt as number, job)
-    await enqueue(dependencies, strandNamed('job', name, id), dueAt as number, job)
+    const strand = strandNamed('job', name, id)
+    if (chosenId === '' || isDue) return enqueue(dependencies, strand, dueAt as number, job)
+    await reusedIds.check(name, job)
+    await reschedule(dependencies, strand, dueAt as number, job)
   }
+}
+
+/**
+ * Enqueues a delayed job in place of those with its id that are not due yet. Ada moves a visit from
+ * Tuesday to Friday, and only Friday's reminder runs.
+ *
+ * The new item is written first, so a crash loses no job. Each delete covers only what was read
+ * before that write, so two concurrent starts cannot delete each other's items.
+ */
+async function reschedule(
+  { peer, nowMs }: Pick<JobDependencies, 'peer' | 'nowMs'>,
+  strand: string,
+  dueAt: number,
+  job: StoredJob
+): Promise<void> {
+  const { read, write } = majorityOf(peer)
+  const item = `${strand}:${sortKeyAt(Math.floor(dueAt))}`
+  // `;` is the character after `:`, so these bounds end with the strand.
+  const waiting = { from: `${strand}:${sortKeyAt(Math.floor(nowMs()) + 1)}`, to: `${strand};` }
+  const { entries } = await peer.range(queueOf(strand), { ...read, ...waiting })
+  const sameTime = entries.find(({ itemText }) => itemText === item)
+  await peer.put(keyOf(item), sameTime?.context ?? null, JSON.stringify(job), write)
+  for (const entry of entries)
+    if (entry !== sameTime) await peer.delete(entry.key, entry.context, write)
 }
 
 export async function enqueue(
@@ -127,7 +153,7 @@ export async function runJob(
   const leftMs = timeOf(item) - dependencies.nowMs()
   // A job that was due when it was enqueued runs at once, even if the clock here is behind.
   if (job.isDue !== true && leftMs > 0) return leftMs
-  const { timeoutMs = actionStepMsMax } = dependencies.jobs.get(nameOf(item)) ?? {}
+  const { timeoutMs } = dependencies.jobs.get(nameOf(item)) ?? {}
   const proposer = new Proposer<RunState>(
     dependencies,
     runKey(job.id),
@@ -137,7 +163,7 @@ export async function runJob(
   if (!isOver) {
     // This back end becomes the runner, unless the job is done or another back end runs it.
     const agreed = await proposer.propose((old = { attempts: 0 }) =>
-      old === 'done' || isRunByAnother(dependencies, strand, old, timeoutMs)
+      old === 'done' || isRunByAnother(dependencies, strand, old, timeoutMs ?? actionStepMsMax)
         ? old
         : { runner: group.id, attempts: old.attempts + 1 }
     )
@@ -162,7 +188,7 @@ export async function runJob(
 
 async function attempt(
   dependencies: JobDependencies,
-  call: Required<Call>,
+  call: Call & { readonly attempts: number },
   job: StoredJob
 ): Promise<void> {
   const { item, attempts, author } = call

@@ -1,17 +1,16 @@
 /**
- * Warns when an app starts a delayed job twice with one idempotency key (its `id`), but with
- * another time or input. For example, an app tries to move a reminder from Monday to Friday by
- * starting it again. The second start counts as a duplicate, and only Monday's reminder runs.
+ * Warns when an app starts a delayed job under an idempotency key (its `id`) whose job has begun
+ * already. For example, Monday's reminder has been sent, and the app starts it again for Friday. The
+ * second start counts as a duplicate, and does not run.
  *
  * Some apps reuse ids on purpose, to have the duplicates dropped. So that they are not flooded with
  * warnings, `onError` gets only one for each job name.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { anyJson } from '../actions/stored.ts'
 import type { ActionFailure } from '../actions/types.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { strandNamed, queueOf, runKey, timeOf, type StoredJob } from './stored.ts'
+import { runKey, type StoredJob } from './stored.ts'
 
 interface Dependencies {
   readonly peer: Peer
@@ -30,14 +29,14 @@ export class ReusedIdDetector {
    * Reports a reused id to `onError`. It never rejects, because the job's write may succeed
    * although these reads have failed, and a warning is no reason to fail the start.
    */
-  async check(name: string, dueAt: number, job: StoredJob): Promise<void> {
+  async check(name: string, job: StoredJob): Promise<void> {
     if (this.#reportedJobs.has(name)) return
-    const hasConflict = await this.#hasConflict(name, dueAt, job).catch(() => false)
-    if (!hasConflict || this.#reportedJobs.has(name)) return
+    const hasBegun = await this.#hasBegun(job).catch(() => false)
+    if (!hasBegun || this.#reportedJobs.has(name)) return
     this.#reportedJobs.add(name)
     const error = new StoreError(
       'ERR_CONFLICT',
-      `The job ${JSON.stringify(name)} was started twice with one id, for another time or input. Only the start that is due first runs. To move or repeat a job, put its time into its id, and let it check whether it is still needed.`
+      `The job ${JSON.stringify(name)} has already run with this id, so this start does not run. To repeat a job, put its time into its id.`
     )
     const action = { kind: 'job', name, user: job.user ?? '', id: job.id } as const
     void (async () => this.#dependencies.onError({ stage: 'store', action, error }))().catch(
@@ -45,25 +44,8 @@ export class ReusedIdDetector {
     )
   }
 
-  /**
-   * True if the job that waits in the queue under this id has another time or input. If none waits,
-   * it is true if a job with this id is running or has run, which `runKey` records.
-   *
-   * All jobs with one id are in one *strand*, a FIFO part of the queue whose items are named
-   * `STRAND:SORT_KEY` (`stored.ts`).
-   */
-  async #hasConflict(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
+  async #hasBegun({ id }: StoredJob): Promise<boolean> {
     const { peer } = this.#dependencies
-    const strand = strandNamed('job', name, id)
-    const { read } = majorityOf(peer)
-    // A prefix scan: `;` is the character after `:`.
-    const ofStrand = { ...read, from: `${strand}:`, to: `${strand};`, limit: 1 }
-    const [waiting] = (await peer.range(queueOf(strand), ofStrand)).entries
-    const [bytes] = waiting?.values ?? []
-    if (bytes === undefined) return (await peer.get(runKey(id), read)).values.length > 0
-    return (
-      timeOf(waiting?.itemText ?? '') !== Math.floor(dueAt) ||
-      JSON.stringify((anyJson.decode(bytes) as StoredJob).input) !== JSON.stringify(input)
-    )
+    return (await peer.get(runKey(id), majorityOf(peer).read)).values.length > 0
   }
 }

@@ -40,7 +40,8 @@ export interface JobDefinition<Input = never, Rules = unknown> {
   /**
    * After this time, up to a day, an attempt counts as failed, and the next begins. Nothing can
    * stop the late function, so both attempts then run side by side.
-   * @default a minute
+   * @default after a minute the job is listed as stuck, and its further steps are left to the next
+   * attempt. That begins when the function has failed, at an operator's retry, or after a day.
    */
   readonly timeoutMs?: number | undefined
   /**

@@ -12,6 +12,7 @@ import { tokenIn } from '../../store/support/lines.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
+import { EntryLocks } from '../erasure/entry-locks.ts'
 import { checkWrites } from '../runtime/write-check.ts'
 import type { UploadsBackup } from './backup/saved-uploads.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
@@ -66,6 +67,8 @@ export interface Store {
  */
 const actionsEndMs = 20_000
 
+const readyWaitMsMax = 2000
+
 export class RunningServer {
   readonly app: AppServer<unknown, AppRules | undefined>
   readonly #host: ServicesHost
@@ -92,6 +95,20 @@ export class RunningServer {
     this.app = this.#newApp(settings, routes)
     store.paceImportsBy(() => this.app.jobs.metrics()['jobs.waiting'] ?? 0)
     this.#stopWithPeer(settings)
+  }
+
+  /**
+   * Resolves when this process knows the app's hooks and the locks of erased entries, which its
+   * first write needs. During an outage it starts without them, and goes on reading them.
+   */
+  async ready(): Promise<void> {
+    const { loaded } = EntryLocks.of(this.#store.peer)
+    const waiting = new AbortController()
+    await Promise.race([
+      Promise.all([this.#services.background.ready, loaded]),
+      pause(realEnvironment, readyWaitMsMax, waiting.signal)
+    ])
+    waiting.abort()
   }
 
   #newRoutes(settings: Settings): Routes {

@@ -112,8 +112,10 @@ export function startServices(
     // the app's stored cron schedules count as removed, just because it declares none. So that
     // happens only once the process has served a request, which proves it to be the app.
     const provenApp = options.jobs === undefined ? serving : undefined
+    // Nor must a script switch the app's hooks off.
+    const provenHookless = options.onChange === undefined ? serving : undefined
     const background = startBackground(
-      { peer, teams, namesUnder: host.namesUnder, onError, provenApp },
+      { peer, teams, namesUnder: host.namesUnder, onError, provenApp, provenHookless },
       work
     )
     return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }

@@ -76,7 +76,9 @@ async function startOrUpdate(
       void keepPruning(filesBucket, backup.retentionMs, abortOnStop(store.peer).signal, text =>
         logger.warn(text)
       )
-    return new RunningServer(host, store, settings, options)
+    const started = new RunningServer(host, store, settings, options)
+    await started.ready()
+    return started
   } catch (error) {
     await store.close()
     throw error

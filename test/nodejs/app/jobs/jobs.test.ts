@@ -186,22 +186,49 @@ test('a script without the option jobs takes no schedule out, but an app that se
   await until(async () => (await namesAt(next)) === '[]')
 })
 
-test('a start for later under a taken id is reported, and a mere repetition is not', async () => {
-  const job = { run() {} }
-  const app = await appWith({ jobs: { same: job, moved: job, changed: job, done: job } })
+test('a start for later takes the place of a waiting one, and is reported after the run', async () => {
+  const sent: string[] = []
+  const app = await appWith({ jobs: { remind: { run: (text: string) => sent.push(text) } } })
+  const nowMs = Date.now()
+  const start = (id: string, text: string, inHours: number) =>
+    app.jobs.start('remind', `${id} ${text}`, { id, at: nowMs + inHours * hourMs })
+  for (const id of ['same', 'later', 'earlier', 'changed']) await start(id, 'old', 2)
+  await start('same', 'old', 2)
+  await start('later', 'new', 3)
+  await start('earlier', 'new', 1)
+  await start('changed', 'new', 2)
+  await app.advanceClock(4 * hourMs)
+  expect(sent.toSorted()).toEqual(['changed new', 'earlier new', 'later new', 'same old'])
+  expect(app.errors).toEqual([])
+  await start('same', 'again', 5)
+  expect(app.errors).toMatchObject([
+    { action: { name: 'remind' }, error: { code: 'ERR_CONFLICT' } }
+  ])
+})
+
+test('a job that is tried again does not move a reminder back', async () => {
+  const sent: string[] = []
   const [id, at] = ['visit 7', Date.now() + hourMs]
-  for (const name of ['same', 'same', 'moved', 'changed']) await app.jobs.start(name, 1, { id, at })
-  for (const byMs of [1, 2]) await app.jobs.start('moved', 1, { id, at: at + byMs })
-  await app.jobs.start('changed', 2, { id, at })
-  await app.jobs.start('done', 1, { id })
-  await app.settled()
-  await app.jobs.start('done', 1, { id, at })
-  expect(app.errors).toMatchObject(
-    ['moved', 'changed', 'done'].map(name => ({
-      action: { name },
-      error: { code: 'ERR_CONFLICT' }
-    }))
-  )
+  const moved = Promise.withResolvers<void>()
+  let attempts = 0
+  const app = await appWith({
+    jobs: {
+      remind: { run: (day: string) => sent.push(day) },
+      book: {
+        async run(_input, { startJob }) {
+          await startJob('remind', 'Tuesday', { id, at })
+          if (++attempts === 1) await moved.promise.then(() => Promise.reject(new Error('503')))
+        }
+      }
+    }
+  })
+  await app.jobs.start('book')
+  await until(() => attempts === 1)
+  await app.jobs.start('remind', 'Friday', { id, at: at + hourMs })
+  moved.resolve()
+  await until(() => attempts === 2)
+  await app.advanceClock(3 * hourMs)
+  expect(sent).toEqual(['Friday'])
 })
 
 test('a job rests for as long as its error asks, and is listed until it is retried', async () => {

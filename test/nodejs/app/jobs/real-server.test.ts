@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { indexEntriesOf } from '../../../../src/app/derive/index-entries.ts'
+import { reservedKeys } from '../../../../src/app/keys/reserved-keys.ts'
 import { derive } from '../../../../src/entry/derive.ts'
 import { httpHandler } from '../../../../src/entry/http.ts'
 import {
@@ -143,4 +144,20 @@ test('a back end with handlers of its own keeps histories too', async () => {
       { type: 'added', after: 'Dear Ben' }
     ])
   )
+})
+
+test("a script without the option onChange leaves the app's hooks on, also for its own writes", async () => {
+  const told: unknown[] = []
+  const onChange = { prices: ({ after }: { after: unknown }) => void told.push(after) }
+  const { mesh, reload } = await firm({ onChange })
+  await until(
+    async () => (await mesh.peer.range(reservedKeys.hookedCollections)).entries.length > 0
+  )
+  await mesh.stop()
+  const script = await reload({ onError() {} })
+  await collectionsOf(script.peer, model).team('firm').prices.put('tap', '20')
+  await script.stop()
+  onTestFinished((await reload({ onChange })).stop)
+  await until(() => told.length > 0)
+  expect(told).toEqual(['20'])
 })

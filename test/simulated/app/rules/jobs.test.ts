@@ -184,3 +184,19 @@ test('on a full server, a delete gets a line without its values, and its call', 
   const [line] = await cluster.ask(machine(0), peer => historyOf(metersOf(peer), 'a').lines())
   expect([line, told]).toMatchObject([{ type: 'deleted', lacksValues: true }, [1, undefined]])
 })
+
+test('a call that outlasts its minute is not made again, and its late success counts', async () => {
+  let calls = 0
+  const { cluster, machine, workers } = await machinesWith(1, ({ environment }) => ({
+    onChange: {
+      async meters() {
+        calls += 1
+        await pause(environment, 2.5 * minuteMs, new AbortController().signal)
+      }
+    }
+  }))
+  await cluster.ask(machine(0), peer => metersOf(peer).put('a', 1))
+  await cluster.run(4 * minuteMs)
+  expect(calls).toBe(1)
+  expect(workers[0]?.metrics()).toMatchObject({ 'jobs.waiting': 0 })
+})
