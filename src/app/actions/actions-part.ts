@@ -96,6 +96,9 @@ const reasons = {
 
 function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Problem {
   const { id, name, code, reason } = action
+  // Ada's order was charged, and abandoned at a later step. A retry is a new action, whose steps have
+  // new ids, and would charge her again. What an action has stored before a restore lost it is gone.
+  const canRetry = code !== 'abandoned' || action.isLost === true
   const problem: ActionProblem = {
     id,
     kind: 'action',
@@ -108,11 +111,20 @@ function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Pr
       `The action ${JSON.stringify(name)} was refused as '${code}': ${reason}`,
       { details: { id, refusal: code } }
     ),
-    retry: () => retry(action),
+    canRetry,
+    retry: () => (canRetry ? retry(action) : Promise.reject(partlyDoneError(action))),
     discard: () => dismiss(id)
   }
   return problem
 }
+
+const partlyDoneError = ({ id }: RefusedAction): StoreError =>
+  new StoreError(
+    'ERR_USAGE',
+    'This request may be partly done, and trying it again could repeat those parts. Discard it. ' +
+      'To repeat it all the same, send it as a new action.',
+    { details: { id } }
+  )
 
 function stuckProblem(action: SentAction): Problem {
   const { id, name } = action
@@ -129,6 +141,7 @@ function stuckProblem(action: SentAction): Problem {
     action: { ...action, code: 'stuck', reason },
     reason,
     error,
+    canRetry: false,
     // Retrying does nothing: the back ends go on trying the action, and sending it again would run
     // it twice.
     retry: () => Promise.resolve(),

@@ -8,6 +8,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionsBytesMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
+import { readingWith } from '../../store/extension/write-author.ts'
 import { answersList, decisionKey } from '../keys/action-keys.ts'
 import { Proposer } from '../agree/paxos.ts'
 import { factsOf, withTimeout, unknownActionError, type Attempt } from './attempt.ts'
@@ -177,7 +178,9 @@ async function callDecide(attempt: Attempt, definition: ActionDefinition): Promi
         return true
       })
   }
-  const plan = await definition.decide(checked.value, deciding)
+  // Its reads ask a majority, or it could decide on a copy that lacks an answered action's effects.
+  const reads = { peerId: attempt.dependencies.peer.peerId, options: deciding.strict }
+  const plan = await readingWith(reads, async () => definition.decide(checked.value, deciding))
   if (isRefusal(plan)) return refused('rule', plan.reason)
   await calls.ended()
   const accepted: Accepted = {

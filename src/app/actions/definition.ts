@@ -47,7 +47,8 @@ export interface Deciding {
   readonly sentAt: number
   /**
    * Options for a `get` or `entries` that reads from a majority of the owners. Such a read sees
-   * what the steps of all answered actions have written.
+   * what the steps of all answered actions have written. In `decide`, each read has these options
+   * unless it names `r` or `sloppy`.
    */
   readonly strict: { readonly r: number; readonly sloppy: false }
   /**

@@ -61,7 +61,8 @@ export type RefusedAction<Definitions extends ActionDefinitions = ActionDefiniti
  * An action that is refused or stuck. For a refused action, `retry` sends its input again, as a new
  * action that takes its place. An action with the code `'stuck'` is not refused, but keeps failing.
  * The back ends go on trying it, so `retry` does nothing. `discard` fails, because only an operator
- * can end a stuck action.
+ * can end a stuck action. An `'abandoned'` action may be partly done, so its `retry` rejects with
+ * `ERR_USAGE`, unless it has `isLost`.
  */
 export interface ActionProblem<
   Definitions extends ActionDefinitions = ActionDefinitions

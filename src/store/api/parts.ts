@@ -20,6 +20,8 @@ export interface Problem {
   readonly reason: string
   /** The code and the message for developers. */
   readonly error: StoreError
+  /** False if `retry` is of no use, so that a page should not offer it. @default true */
+  readonly canRetry?: boolean
   /**
    * Tries the work again. If it is refused again, it is listed again.
    *

@@ -1,6 +1,7 @@
 /**
  * Says on whose behalf a back end or a command writes, for histories and hooks. `AsyncLocalStorage`
- * carries the author through each `await`, so an app need not pass it to each write.
+ * carries the author through each `await`, so an app need not pass it to each write. It carries the
+ * quorum for the reads of an action's `decide` in the same way.
  */
 
 /** The way by which a change has reached the server. `'server'` is any other code of a back end. */
@@ -27,8 +28,16 @@ export interface Author {
   readonly depth?: number | undefined
 }
 
+/** The options that the reads of one peer get, unless they name a quorum themselves. */
+interface ReadDefaults {
+  /** The peer's id. The same code may read other clusters, whose quorums differ. */
+  readonly peerId: string
+  readonly options: { readonly r: number; readonly sloppy: boolean }
+}
+
 interface Scope {
-  author: Author | undefined
+  author?: Author | undefined
+  reads?: ReadDefaults | undefined
 }
 
 interface Scopes {
@@ -60,9 +69,30 @@ export function writingAs<Result>(
   author: Author | undefined,
   work: () => Promise<Result>
 ): Promise<Result> {
+  return within({ author }, work)
+}
+
+export function readingWith<Result>(
+  reads: ReadDefaults,
+  work: () => Promise<Result>
+): Promise<Result> {
+  return within({ author: currentAuthor(), reads }, work)
+}
+
+/** Returns the `options` of a read, with the defaults of the `readingWith` that it runs in. */
+export function withReadDefaults(peer: { readonly peerId: string }, options: unknown): unknown {
+  const reads = shared[scopesKey]?.getStore()?.reads
+  if (reads === undefined || reads.peerId !== peer.peerId) return options
+  if (options === undefined) return reads.options
+  if (typeof options !== 'object' || options === null) return options
+  const { r, sloppy } = options as Partial<ReadDefaults['options']>
+  return r === undefined && sloppy === undefined ? { ...options, ...reads.options } : options
+}
+
+function within<Result>(scope: Scope, work: () => Promise<Result>): Promise<Result> {
   const scopes = (shared[scopesKey] ??= createScopes())
-  const scope = { author }
-  // The author is cleared when `work` ends. A timer or a connection that `work` has opened inherits
-  // this scope, and may later write for somebody else, which must not count as this author's write.
-  return scopes?.run(scope, work).finally(() => (scope.author = undefined)) ?? work()
+  // The scope is cleared when `work` ends. A timer or a connection that `work` has opened inherits
+  // it, and may later write for somebody else, which must not count as this author's write.
+  const clear = (): void => void (scope.author = scope.reads = undefined)
+  return scopes?.run(scope, work).finally(clear) ?? work()
 }

@@ -115,6 +115,7 @@ import {
 } from '../engine/runtime/stop-reason.ts'
 import { hooksKey } from '../extension/hooks.ts'
 import { OptionReader } from '../support/option-reader.ts'
+import { withReadDefaults } from '../extension/write-author.ts'
 import { readLogs } from '../support/read-log.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
@@ -198,7 +199,7 @@ export class PublicPeer extends EventTarget implements Peer {
   get(key: KeyInput, options?: GetOptions): Promise<GetResult> {
     return rejecting(() => {
       const bytes = keyBytes(key)
-      const request = this.#request('get', options)
+      const request = this.#request('get', withReadDefaults(this, options))
       // A read log records which keys and lists some code has read (`../support/read-log.ts`).
       readLogs.get(this)?.keys.push(bytes)
       return this.#engineLink.call('get', request, bytes, request)
@@ -208,7 +209,7 @@ export class PublicPeer extends EventTarget implements Peer {
   range(list: KeyPart, options?: RangeOptions): Promise<RangeResult> {
     return rejecting(() => {
       const range = checkRange(list, options)
-      const request = this.#request('range', options)
+      const request = this.#request('range', withReadDefaults(this, options))
       readLogs.get(this)?.lists.push(range.list)
       return this.#engineLink.call('range', request, range, request)
     })

@@ -50,7 +50,6 @@ function Problem({ problem }: { problem: SessionProblem }) {
   const action = problem.kind === 'action' ? problem.action : undefined
   // The back ends go on trying a stuck action, and only an operator can end it.
   const isStuck = action?.code === 'stuck'
-  const isPartlyDone = isStuck || (action?.code === 'abandoned' && !action.isLost)
 
   // This device has the only copy of what the user wrote.
   const [written] = problem.kind === 'write' ? readableValues(problem.write.values) : []
@@ -67,7 +66,7 @@ function Problem({ problem }: { problem: SessionProblem }) {
       <span>
         {problem.reason} {text !== '' && <q>{text}</q>}
       </span>
-      {!isPartlyDone && <button onClick={() => problem.retry()}>Try again</button>}
+      {problem.canRetry !== false && <button onClick={() => problem.retry()}>Try again</button>}
       {!isStuck && <button onClick={dismiss}>Dismiss</button>}
     </p>
   )

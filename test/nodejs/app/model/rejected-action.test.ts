@@ -48,6 +48,14 @@ test("it ends with the model's reason, and the next action runs", async () => {
   expect(live.snapshot().refused).toMatchObject([
     { input: 5, code: 'abandoned', reason: expect.stringContaining('Too few are left.') }
   ])
+  // Its steps would run again under new ids.
+  const [problem] = ben.peer
+    .parts()
+    .snapshot()
+    .flatMap(({ work }) => work.snapshot().problems)
+    .filter(({ id }) => id === live.snapshot().refused[0]?.id)
+  expect(problem?.canRetry).toBe(false)
+  await expect(problem?.retry()).rejects.toMatchObject({ code: 'ERR_USAGE' })
 })
 
 test('after a charge it stays for the operator, and is completed later', async () => {

@@ -264,3 +264,29 @@ test("an action in a lost device's backup runs after the edit before it", async 
   await cluster.runUntil(() => actions().live().snapshot().waiting.length === 0)
   expect([read, actions().live().snapshot().waiting]).toEqual([['leek'], []])
 })
+
+test('the reads of decide ask a majority, unless they name a quorum', async () => {
+  const stage = new Stage({ partitions: 8, replicas: 5 })
+  await stage.addServers(5)
+  const quorums: number[] = []
+  stage.addBackEnd(process => {
+    const note = async (options?: { r?: number; timeoutMs?: number }) =>
+      void quorums.push((await process.peer.get('soup', options)).r)
+    return stage.serve(process, {
+      publish: defineAction({
+        input: z.null(),
+        async decide() {
+          for (const options of [undefined, { timeoutMs: 5000 }, { r: 1 }]) await note(options)
+          return null
+        },
+        apply: () => note()
+      })
+    })
+  })
+  let page: Actions | undefined
+  const device = stage.addDevice('ada', [], (_process, actions) => (page = actions))
+  await stage.cluster.run(5000)
+  await stage.cluster.ask(device, async () => page?.send('publish', null))
+  await stage.cluster.runUntil(() => quorums.length === 4)
+  expect(quorums).toEqual([3, 3, 1, 2])
+})

@@ -41,9 +41,9 @@ export function actionsFor(peer: Peer, teams: Boards) {
   return {
     numberCard: defineAction({
       input: ofCard,
-      async decide({ board, card }, { user, claim, strict }) {
+      async decide({ board, card }, { user, claim }) {
         if ((await teams.roleOf(board, user)) === undefined) return null
-        const { value: known } = await team(board).records.get(card, strict)
+        const { value: known } = await team(board).records.get(card)
         if (known !== undefined || !(await claim(`number/${board}/${card}`))) return null
         const number = await agree<number>(peer, lastNumberOf(board), (last = 0) => last + 1)
         return { board, card, number }
@@ -55,9 +55,9 @@ export function actionsFor(peer: Peer, teams: Boards) {
     // `apply` may be repeated much later. So the plan names the comments, which spares newer ones.
     removeComments: defineAction({
       input: ofCard,
-      async decide({ board, card }, { user, strict }) {
+      async decide({ board, card }, { user }) {
         if ((await teams.roleOf(board, user)) === undefined) return null
-        return { board, card, ids: await team(board).comments.in(card).keys(strict) }
+        return { board, card, ids: await team(board).comments.in(card).keys() }
       },
       async apply(plan) {
         if (plan === null) return
