@@ -108,14 +108,8 @@ export function startServices(
     const appActions = options.actions?.(peer, teams as never)
     const definitions = teams === undefined ? appActions : { ...appActions, ...teams.actions }
     const actions = definitions && serveActions(peer, definitions, { onError })
-    // Without the option `jobs`, this process may be a maintenance script. A script must not make
-    // the app's stored cron schedules count as removed, just because it declares none. So that
-    // happens only once the process has served a request, which proves it to be the app.
-    const provenApp = options.jobs === undefined ? serving : undefined
-    // Nor must a script switch the app's hooks off.
-    const provenHookless = options.onChange === undefined ? serving : undefined
     const background = startBackground(
-      { peer, teams, namesUnder: host.namesUnder, onError, provenApp, provenHookless },
+      { peer, teams, namesUnder: host.namesUnder, onError, ...scriptGuards(options, serving) },
       work
     )
     return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }
@@ -123,6 +117,18 @@ export function startServices(
     teams?.stop()
     users.stop()
     throw error
+  }
+}
+
+/**
+ * Without the option `jobs` or `onChange`, this process may be a maintenance script. A script must
+ * not make the app's stored cron schedules or hooks count as removed, just because it declares none.
+ * So that happens only once the process has served a request, which proves it to be the app.
+ */
+function scriptGuards({ jobs, onChange }: AnyServerOptions, serving: Promise<void>) {
+  return {
+    provenApp: jobs === undefined ? serving : undefined,
+    provenHookless: onChange === undefined ? serving : undefined
   }
 }
 

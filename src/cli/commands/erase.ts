@@ -38,7 +38,7 @@ export const eraseCommand: Command = {
     "Her private collections go with their subgroups, shared text and files, and her actions with their inputs, plans, results and answers. So do her deleted files that were kept for an undo. The invitations that she has made end, and the sessions of her devices say 'ended'.",
     'A team whose only member she is, is deleted. Where she is the last admin, another member becomes one.',
     'An action of hers that has begun gets 90 seconds to end, and a waiting action is dropped. A stuck action is abandoned, and may be partly done.',
-    'The app must run, because it does the work: `startServer` or `serveUsers`. It completes the erasure also after Ctrl-C or a crash, and the command is safe to repeat. The bytes leave a disk with `dynamesh compact`.',
+    'The app must run, because it does the work: `startServer` or `serveUsers`. It completes the erasure also after Ctrl-C or a crash, and the command is safe to repeat. Each running server then compacts its store.',
     'An hour later the erasure runs once more, for an upload that was under way.'
   ],
   arguments: [{ name: 'USER', required: true }],

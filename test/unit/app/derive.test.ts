@@ -1,5 +1,5 @@
 /** Derived lists on one server. `test/simulated/app/rules/` has several back ends and faults. */
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { z } from 'zod'
 import { derive } from '../../../src/entry/derive.ts'
 import { flag, json, record, register, set, text } from '../../../src/entry/public.ts'
@@ -232,7 +232,9 @@ test.each([
       rows: () => []
     })
   await start('repairs', ['ben'])
-  expect(await start(name, intoGroups).catch((error: { code: string }) => error.code)).toBe(code)
+  expect(
+    await start(name, intoGroups).catch((error: unknown) => (error as { code: string }).code)
+  ).toBe(code)
 })
 
 test('wrong options fail the call', () => {

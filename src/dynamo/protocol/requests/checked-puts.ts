@@ -23,7 +23,12 @@ import { hasLabels, type Grant } from '../../core/members/grants.ts'
 import { descends, writeOf } from '../../core/versions/order.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
-import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
+import {
+  emptyRecord,
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../core/versions/record.ts'
 import type {
   Validator,
   CompanionWrite,
@@ -186,18 +191,14 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     }
     // Next, the write is checked for a missed erasure and a missed move, and then by the validator.
     // A member has no `grants`, and its writes get only the first of these checks.
-    const isBacklog = grants !== undefined && put.madeAtMs !== 0
-    const locked =
-      written.value &&
-      this.dependencies.writeCheck.locks?.verdictOn({ key, before, seen, isBacklog })
-    if (grants === undefined && locked === undefined) return true
-    const late = locked ?? lateWriteVerdict(before, delta)
+    const late = this.#lateVerdict(call, before, delta)
+    if (grants === undefined) return this.#admitsOfMember(attempt, late)
     // `mayLag` is true if only the local copy was seen, and other owners may have more. The lines
     // after the validator's call decide how wide a read must be before a refusal counts.
     const mayLag = read === noRead && !isAlone
     if (late !== undefined) attempt.verdict = late
     else if (meetsUnreadExpiry(before, delta, seen, wallMs)) attempt.verdict = unreadExpiryVerdict
-    else if (validator === undefined || grants === undefined) return true
+    else if (validator === undefined) return true
     // A record is not whole if it lacks large values, which have rows of their own. The validator
     // cannot judge it, so the write is deferred for now. `#onAnswer` then reads the key, which
     // brings those values, and tries again.
@@ -212,6 +213,26 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     if (mayLag || !isWhole(before)) attempt.ownersToRead = this.#quorumOf(owners)
     else if (clientHasSeenMore()) attempt.ownersToRead = owners.length
     return attempt.verdict === undefined
+  }
+
+  /** The refusal of a write that has missed an erasure, or of a client's that has missed a move. */
+  #lateVerdict(
+    { grants, put }: ClientPut,
+    before: StoredRecord,
+    delta: WholeRecord
+  ): Verdict | undefined {
+    const { locks } = this.dependencies.writeCheck
+    const { key, seen, value, madeAtMs } = put
+    const isBacklog = grants !== undefined && madeAtMs !== 0
+    const locked = value && locks?.verdictOn({ key, before, seen, isBacklog })
+    return locked ?? (grants && lateWriteVerdict(before, delta))
+  }
+
+  /** A member's write may build on writes that the copy here lacks, so a refusal needs a read. */
+  #admitsOfMember(attempt: Attempt, verdict: Verdict | undefined): boolean {
+    attempt.verdict = verdict
+    if (!attempt.isAlone) attempt.ownersToRead = this.#quorumOf(attempt.owners)
+    return verdict === undefined
   }
 
   #onAnswer(attempt: Attempt, answer: PutAnswer): void {

@@ -49,11 +49,11 @@ test("it ends with the model's reason, and the next action runs", async () => {
     { input: 5, code: 'abandoned', reason: expect.stringContaining('Too few are left.') }
   ])
   // Its steps would run again under new ids.
-  const [problem] = ben.peer
+  const problem = ben.peer
     .parts()
     .snapshot()
     .flatMap(({ work }) => work.snapshot().problems)
-    .filter(({ id }) => id === live.snapshot().refused[0]?.id)
+    .find(({ id }) => id === live.snapshot().refused[0]?.id)
   expect(problem?.canRetry).toBe(false)
   await expect(problem?.retry()).rejects.toMatchObject({ code: 'ERR_USAGE' })
 })
