@@ -85,6 +85,7 @@ export type {
   BackupSource,
   ForgetOptions,
   ForgetResult,
+  ExportOptions,
   ImportOptions,
   ImportResult,
   StopOptions

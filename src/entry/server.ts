@@ -12,6 +12,7 @@ import type { AppRules } from '../app/model/rules.ts'
 import type { ServeUsersOptions, UserServer } from '../app/members/erasure-types.ts'
 import { serveUsersOn } from '../app/erasure/user-server.ts'
 import { failStart } from '../platforms/nodejs/app/failed-start.ts'
+import { stopAtSignals } from '../platforms/nodejs/app/stop-signals.ts'
 import { openAppStore } from '../platforms/nodejs/app/store.ts'
 import { authorityOf, issueTicket } from '../platforms/nodejs/authority.ts'
 import type { Peer } from '../store/api/peer.ts'
@@ -65,7 +66,8 @@ export function startServer<
     authorityOf,
     issueTicket,
     namesUnder,
-    openStore: openAppStore
+    openStore: openAppStore,
+    stopAtSignals
   }
   return startServerOn(host, options as unknown as AnyServerOptions).catch(failStart)
 }

@@ -2,6 +2,7 @@
  * The HTTP routes of `startServer` below `/mesh`: the health checks, and the list of peers to which
  * a device connects. The routes of sessions and of files are passed on to their own handlers.
  */
+import { anewAdvice } from '../../store/support/start-anew.ts'
 import {
   healthPath,
   knownData,
@@ -156,7 +157,7 @@ export class Routes {
     logger.warn(
       `A browser says that it has data of this app from before the key in ${folder} was made. It ` +
         'is kept away, with its unsent work. If the volume is lost, restore a backup. To give the ' +
-        'earlier data up, start once with DYNAMESH_START_ANEW=1.'
+        `earlier data up, ${anewAdvice()}.`
     )
     return true
   }

@@ -1,12 +1,13 @@
 /** Checks the options of `startServer`, and fills them in from the environment. */
-import { resolve } from 'node:path'
+import { resolve, sep } from 'node:path'
 import process from 'node:process'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { BackupSettings } from '../../store/support/bucket.ts'
 import { printable } from '../../store/support/escape.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
+import { startsAnew } from '../../store/support/start-anew.ts'
+import { folderOfStorage } from '../files/server/folder-storage.ts'
 import { backgroundOptions } from '../jobs/declarations.ts'
 import { backupSettingsOf } from './backup/options.ts'
 import { meshPath } from '../session/mesh-paths.ts'
@@ -30,6 +31,8 @@ export interface Settings {
   /** How long this machine may serve alone while it reaches no majority of `machines`. */
   readonly islandMs: number | undefined
   readonly filesBucket: FilesBucket | undefined
+  /** Where uploads go: into the data folder, `filesBucket`, or a `files.storage` elsewhere. */
+  readonly uploadsPlace: 'folder' | 'bucket' | 'storage'
   readonly proxies: readonly string[]
   /**
    * True if the server may start without the app's earlier data, and let in devices that have it.
@@ -97,7 +100,7 @@ export function settingsOf(options: AnyServerOptions): Settings {
     machines,
     islandMs: islandMsOf(reader, new Set(machines).size),
     proxies: reader.texts('proxies', listIn(variable('PROXIES')), addressesMax),
-    startAnew: reader.boolean('startAnew', isSet('START_ANEW')),
+    startAnew: reader.boolean('startAnew', startsAnew(process.env)),
     folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
   }
   // This validates the options `model` and `teams`.
@@ -118,6 +121,7 @@ export function settingsOf(options: AnyServerOptions): Settings {
     folder: resolve(data),
     backup: backup && { ...backup, filesVariables: filesBucket?.variables },
     filesBucket,
+    uploadsPlace: uploadsPlaceOf(options, resolve(data)),
     earlierAuthorities: [peer.authority ?? []].flat(),
     logger: peer.logger ?? consoleLogger()
   }
@@ -172,10 +176,10 @@ function anyVariable(name: string): string | undefined {
 
 const listIn = (text = ''): readonly string[] => text.split(/[,\s]+/).filter(part => part !== '')
 
-function isSet(name: string): boolean {
-  const value = variable(name) ?? '0'
-  if (/^(1|true|0|false)$/.test(value)) return value === '1' || value === 'true'
-  throw new StoreError('ERR_OPTIONS', `The variable DYNAMESH_${name} must be 1 or 0.`)
+function uploadsPlaceOf(options: AnyServerOptions, data: string): Settings['uploadsPlace'] {
+  const storage = options.files?.storage
+  if (!storage) return variable('FILES') === undefined ? 'folder' : 'bucket'
+  return folderOfStorage(storage)?.startsWith(data + sep) === true ? 'folder' : 'storage'
 }
 
 /** A logger that prints each warning once, because a peer repeats a warning at each new attempt. */

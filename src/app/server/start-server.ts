@@ -15,6 +15,7 @@ import { settingsOf, type Settings } from './settings.ts'
 /** What a server needs of its platform. */
 export interface Host extends ServicesHost {
   readonly openStore: (settings: Settings) => Promise<Store>
+  readonly stopAtSignals: (app: RunningServer['app']) => void
 }
 
 /**
@@ -76,11 +77,12 @@ async function startOrUpdate(
       void keepPruning(filesBucket, backup.retentionMs, abortOnStop(store.peer).signal, text =>
         logger.warn(text)
       )
-    const started = new RunningServer(host, store, settings, options)
-    await started.ready()
-    return started
+    const server = new RunningServer(host, store, settings, options)
+    await server.ready()
+    host.stopAtSignals(server.app)
+    return server
   } catch (error) {
-    await store.close()
+    await store.close().catch(() => undefined)
     throw error
   }
 }

@@ -148,7 +148,7 @@ export interface ServerOptions<
    * wrong store. So without this option, the server refuses to start, or turns away the devices
    * that have the app's earlier data. Those browsers work offline meanwhile. With `true`, the
    * server starts, and lets those devices in from then on.
-   * @default true if the variable `DYNAMESH_START_ANEW` is 1
+   * @default true if the variable `DYNAMESH_START_ANEW` is today's date, or is 1 outside production
    */
   readonly startAnew?: boolean | undefined
   /**
@@ -279,7 +279,11 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    * `/mesh/health/ready` begins to fail, and the machine goes on serving for 12 seconds. If nobody
    * has asked that route in the last minute, it goes on for only three seconds.
    *
-   * @example process.once('SIGTERM', () => void mesh.stop().finally(() => process.exit()))
+   * `SIGTERM` and `SIGINT` call this and then end the process, unless you listen for them yourself.
+   *
+   * @throws StoreError `ERR_BACKUP_INCOMPLETE`, once all has stopped, if the continuous backup may
+   * lack something. Keep the folder then.
+   * @example process.once('SIGTERM', () => void mesh.stop().then(() => process.exit()))
    */
   stop(this: void): Promise<void>
 }

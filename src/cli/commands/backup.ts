@@ -1,9 +1,17 @@
 /** `dynamesh backup`: saves what a running peer holds to a file. */
-import { sep } from 'node:path'
+import { existsSync } from 'node:fs'
+import { join, sep } from 'node:path'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { readLabel } from '../../platforms/nodejs/app-folder/layout.ts'
 import { dataFolder, localAccess } from '../access/open-access.ts'
 import { appSummaryText, type AppSummary } from '../recovery/app-backup/summary.ts'
+import {
+  acceptedParts,
+  lackedPartitions,
+  mustLackNothing,
+  withoutFlags,
+  type Lack
+} from '../recovery/app-backup/lacks.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Command } from '../shell/invocation/command.ts'
 import { commonFlags, localFlags } from '../shell/invocation/shared-flags.ts'
@@ -17,10 +25,10 @@ export const backupCommand: Command = {
   name: 'backup',
   summary: 'Save what a running peer or app holds to a file.',
   description: [
-    'The peer keeps serving. The file has its copies, deletes, revocations and undelivered writes, but no key pair and no secret. It is not a snapshot of one moment. It is not encrypted, and only its owner may read it. An existing FILE is replaced only by a complete backup. With - as FILE, the backup goes to standard output.',
-    'A peer holds only its share of the keys. Where there are more members than owners of a key, back up every server.',
-    'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as a consistent snapshot.',
-    'The archive of an app leaves out earlier backups, *.partial, and links that lead nowhere, and the command names each. With more than three servers, the archive lacks the share of the other servers.',
+    'The peer keeps serving. The file has its copies, deletes, revocations and undelivered writes, but no key pair and no secret. It is not a snapshot of one moment. It is not encrypted, and only its owner may read it. An existing FILE is replaced only once the new one is written. With - as FILE, the backup goes to standard output.',
+    'If the file lacks something, it is still written, and the command says what and exits with 65. That holds for the partitions of other servers, uploads outside the folder, files behind a link that leads nowhere, and a key without a secret. Name with --without what you save in another way.',
+    'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as a consistent snapshot. The key is encrypted with DYNAMESH_BACKUP_SECRET, or else with the secret of the continuous backup.',
+    'The archive of an app leaves out earlier backups and *.partial, and the command names each.',
     'The command needs the running app, and space for the store and the largest database in the temporary folder. To save an app that is stopped, copy its folder by `cp -RLp`.',
     // The "key" of an app, in the next line and above, is the secret with which its server signs
     // tickets, and no key of the store. It is a file in the data folder, unless the app gets it
@@ -34,7 +42,7 @@ export const backupCommand: Command = {
     'If an SQLite file has no write-ahead log and is written all the time, the app is paused while the file is copied once, for four seconds at most. If that is too short, or another process keeps writing, the file is read under a lock, and its writers need a busy_timeout. With `pragma journal_mode = wal`, nobody is paused or locked out.'
   ],
   arguments: [{ name: 'FILE', required: true }],
-  flags: { ...localFlags, ...commonFlags },
+  flags: { ...withoutFlags, ...localFlags, ...commonFlags },
   examples: [
     ['dynamesh backup shop.backup', 'the peer on ./dynamesh-data'],
     ['dynamesh backup shop.backup --data /var/lib/dynamesh', 'another one'],
@@ -43,6 +51,7 @@ export const backupCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const name = invocation.argument('FILE') ?? ''
+    const accepted = acceptedParts(invocation)
     const isPiped = name === '-'
     if (isPiped && terminal.stdoutIsTerminal)
       throw usageError(
@@ -66,6 +75,8 @@ export const backupCommand: Command = {
       const { mustBeReplaceable } = await import('../recovery/app-backup/unpack.ts')
       await mustBeReplaceable(file, label, terminal)
     }
+    const lacksOfServer =
+      label === undefined ? [...(await lackedPartitions(access)), ...lackedAlbum(folder)] : []
     const deliver = <Summary>(copy: Copy<Summary>): Promise<Summary> =>
       isPiped ? copy(chunk => terminal.printBytes(chunk).catch(failIfPipeClosed)) : save(file, copy)
     const summary = await deliver<BackupSummary | AppSummary>(async write => {
@@ -78,8 +89,20 @@ export const backupCommand: Command = {
       : savedText(file, summary)
     if (isPiped) terminal.note(report)
     else await terminal.print(report)
+    mustLackNothing(
+      'The backup is saved',
+      'lacks' in summary ? summary.lacks : lacksOfServer,
+      accepted
+    )
     return exitCode.ok
   }
+}
+
+/** `dynamesh start --files` keeps a group's photos beside the store. */
+function lackedAlbum(folder: string): readonly Lack[] {
+  const album = join(folder, 'group-files')
+  const text = `The group's files are in ${album}: copy that folder.`
+  return existsSync(album) ? [{ part: 'uploads', text }] : []
 }
 
 function savedText(file: string, summary: BackupSummary | AppSummary): string {

@@ -270,15 +270,18 @@ export const startCommand: Command = {
     }
 
     // The import is late, so that reading the flags and printing help need not wait for libp2p.
-    const { createPeer } = await import('../../entry/nodejs.ts')
-    const { backingUp } = await import('../start/backup.ts')
-    const startBackup = backingUp(invocation, terminal, data, options)
-    const peer = await createPeer(options)
-    enforce?.(peer)
-    album?.keepFiles(peer, data, options)
-    await inspectInDemo(peer, terminal)
-    const backup = await startBackup(peer)
-    await serve(Object.assign(peer, { backup }), { data, http }, invocation, terminal)
+    const { startBackedUpPeer } = await import('../start/backup.ts')
+    const peer = await startBackedUpPeer(
+      invocation,
+      terminal,
+      { ...options, storage: data },
+      started => {
+        enforce?.(started)
+        album?.keepFiles(started, data, options)
+        return inspectInDemo(started, terminal)
+      }
+    )
+    await serve(peer, { data, http }, invocation, terminal)
     return exitCode.ok
   }
 }
@@ -364,7 +367,7 @@ async function serve(
   let control = operated.then(controlled => controlServer(controlled, data))
   await control.catch(async (error: unknown) => {
     servingEnded.abort()
-    await stopPeer()
+    await stopPeer().catch(() => undefined)
     throw error
   })
   // The control socket lies in the data folder, and is lost with it if the folder is deleted while

@@ -103,6 +103,7 @@ export const undoCommand: Command = {
         await import('../recovery/stream/open-restore-point.ts')
       const restorePoint = isRestorePoint ? await openRestorePoint(invocation, terminal) : undefined
       if (restorePoint !== undefined) await saved.readRestorePoint(restorePoint.found)
+      mustHaveNoGap(restorePoint?.gaps ?? [], invocation)
       mustHaveTarget(saved, target)
       const options = bulkOptions(invocation, terminal)
       const erased = new ErasedUsers(access, options)
@@ -194,6 +195,21 @@ function targetOf(invocation: Invocation, selection: Selection | undefined): Tar
     // their document.
     hasList: list => documentOf(someKeyOf(list)) === undefined && selection.has(list)
   }
+}
+
+/**
+ * Throws if the restore point may lack changes. Say that the app ran without its backup on Tuesday.
+ * An undo to Tuesday night would get Monday's state, and so delete Tuesday's work.
+ */
+function mustHaveNoGap([gap]: readonly string[], invocation: Invocation): void {
+  const isSafeOrMeant = ['only-deleted', 'dry-run', 'skip-damaged'].some(flag =>
+    invocation.switch(flag)
+  )
+  if (gap === undefined || isSafeOrMeant) return
+  throw new StoreError(
+    'ERR_BACKUP_CORRUPT',
+    `${gap} An undo would take those changes back too. Name another moment with --at, or add --only-deleted, or accept the gap with --skip-damaged. Nothing was changed.`
+  )
 }
 
 /**

@@ -255,6 +255,13 @@ export interface ErrorTable {
    */
   ERR_BACKUP_CORRUPT: 'CorruptionError'
   /**
+   * A backup or a restore lacks something, such as photos, partitions or the last changes. The
+   * message says what.
+   * @remedy Do what the message says. To accept the gap, give a command `--without`, and an export
+   * `allowIncomplete: true`.
+   */
+  ERR_BACKUP_INCOMPLETE: 'StorageError'
+  /**
    * The backup is so old that values which were deleted since could come back.
    * @remedy Pass `stale: 'merge'` to keep the deletes that the members remember,
    * `stale: 'restore'` to bring such values back, or `stale: 'skip'` to take only its unsent writes.

@@ -64,6 +64,7 @@ const CODES: {
   ERR_STORE_ROLLED_BACK: ['CorruptionError', false],
   ERR_RECORD_CORRUPT: ['CorruptionError', false],
   ERR_BACKUP_CORRUPT: ['CorruptionError', false],
+  ERR_BACKUP_INCOMPLETE: ['StorageError', false],
   ERR_BACKUP_STALE: ['InvalidArgumentError', false],
   ERR_UNSENT_WRITES: ['QuorumError', true],
   ERR_ACTION_STUCK: ['QuorumError', true],

@@ -18,7 +18,7 @@ import { openDeviceFiles, type FileInternals } from '../../files/files.ts'
 import type { FileReference } from '../../files/reference.ts'
 import type { Files, FileView, Uploads } from '../../files/types.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { ImportOptions, ImportResult } from '../../store/api/device.ts'
+import type { ExportOptions, ImportOptions, ImportResult } from '../../store/api/device.ts'
 import type { GroupState } from '../../store/api/group.ts'
 import { readOnlyError } from '../../store/engine/input/read-only.ts'
 import { fileName } from '../../relay-formats/album.ts'
@@ -92,7 +92,7 @@ export class RunningFiles {
       discard: async file => (await files()).discard(file),
       checkSwitchOff: relay => this.#checkSwitchOff(relay),
       freeUnneeded: () => this.#freeUnneeded(),
-      export: () => this.#export(),
+      export: options => this.#export(options),
       import: (backup, options) => this.#import(backup, options)
     }
     dependencies.peer.stopped().subscribe(reason => reason && this.#close())
@@ -340,11 +340,11 @@ export class RunningFiles {
     await this.#sweeper.freeUnneeded()
   }
 
-  async #export(): Promise<GroupBackup> {
+  async #export(options: ExportOptions | undefined): Promise<GroupBackup> {
     const { peer, needed } = this.#dependencies
     const opened = await this.#open()
     const chunks: Blob[] = []
-    for await (const chunk of peer.export()) chunks.push(new Blob([chunk]))
+    for await (const chunk of peer.export(options)) chunks.push(new Blob([chunk]))
     const files = new Map<string, Blob>()
     const missing: FileReference[] = []
     for (const [name, file] of (await neededFiles(needed, peer)).files) {
@@ -353,6 +353,12 @@ export class RunningFiles {
       if (blob === undefined) missing.push(file)
       else files.set(name, blob)
     }
+    if (missing.length > 0 && options?.allowIncomplete !== true)
+      throw new StoreError(
+        'ERR_BACKUP_INCOMPLETE',
+        `No backup was made, because neither this device nor a reachable relay has ${missing.length} of the files. Try again when you are online.`,
+        { details: { missing: missing.map(({ path }) => path) } }
+      )
     return { backup: joinBackup({ files, entries: new Blob(chunks) }), missing }
   }
 

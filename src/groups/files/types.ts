@@ -1,7 +1,7 @@
 /** The public types of `dynamesh/groups/files`. */
 import type { FileReference } from '../../files/reference.ts'
 import type { Files } from '../../files/types.ts'
-import type { ImportOptions, ImportResult } from '../../store/api/device.ts'
+import type { ExportOptions, ImportOptions, ImportResult } from '../../store/api/device.ts'
 import type { Peer } from '../../store/api/peer.ts'
 
 /** The options of `groupFiles`. */
@@ -38,7 +38,10 @@ export interface GroupFilesOptions {
 export interface GroupBackup {
   /** The group's entries and files. It is not encrypted. */
   readonly backup: Blob
-  /** The files that it lacks, because neither this device nor a reachable relay has them. */
+  /**
+   * With `allowIncomplete`, the files that it lacks, because neither this device nor a reachable
+   * relay has them.
+   */
   readonly missing: readonly FileReference[]
 }
 
@@ -111,9 +114,10 @@ export interface GroupFiles extends Pick<
   /**
    * Like `peer.export()`, with all needed files. It downloads those that this device lacks.
    *
-   * @example const { backup, missing } = await groups.files.of(peer).export()
+   * @throws StoreError `ERR_BACKUP_INCOMPLETE` if a file cannot be had, unless `allowIncomplete` is set
+   * @example const { backup } = await groups.files.of(peer).export()
    */
-  export(): Promise<GroupBackup>
+  export(options?: ExportOptions): Promise<GroupBackup>
   /**
    * Like `peer.import`, for the backup of `export` or of `peer.export()`. Its files are uploaded if
    * the relay lacks them.

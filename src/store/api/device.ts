@@ -72,23 +72,33 @@ export interface ForgetResult {
   readonly givenUp: number
 }
 
+export interface ExportOptions {
+  /**
+   * Accepts a backup that lacks something, such as that of a newcomer who wants to save her own
+   * edits.
+   * @default false
+   */
+  readonly allowIncomplete?: boolean | undefined
+}
+
 export interface DeviceCalls {
   /**
    * Streams a backup of what this peer holds: replicas, deletes, unsent writes and cached copies.
    * It has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key
-   * is saved as it is when it is read. A device leaves out the copies that have expired by its
-   * clock, and warns of that. If such an expired value had replaced an older one, an import does
+   * is saved as it is when it is read. A device leaves out expired copies, unless its date has just
+   * jumped ahead. If such an expired value had replaced an older one, an import does
    * not bring the older value back. The other copies keep their expiry. Emits `backup:progress`.
    *
    * A client cannot import, so give its file to `dynamesh restore`, which also runs its unsent
    * actions. The backup has no files, so an unsent photo, and the actions that wait for it, arrive
    * only from the device itself.
    *
-   * @throws StoreError `ERR_IO`, `ERR_RECORD_CORRUPT` when a copy cannot be read; `ERR_CLOSED`
+   * @throws StoreError `ERR_IO`, `ERR_RECORD_CORRUPT` when a copy cannot be read; `ERR_CLOSED`;
+   * `ERR_BACKUP_INCOMPLETE` on a newcomer to a group who has not yet received all its data
    *
    * @example for await (const chunk of peer.export()) console.log(chunk.length)
    */
-  export(): AsyncIterable<Uint8Array<ArrayBuffer>>
+  export(options?: ExportOptions): AsyncIterable<Uint8Array<ArrayBuffer>>
   /**
    * Merges a backup into the cluster. Later writes stay, and a second import changes nothing. A
    * backup needs the option `stale` if it is older than 7/8 of `tombstoneGraceMs`, which is 21

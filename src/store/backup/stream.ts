@@ -264,22 +264,22 @@ export class BackupStream {
 
   /**
    * Waits until the bucket has all data. Call it before the peer stops, because a snapshot needs
-   * the storage.
+   * the storage. Resolves to false if the bucket may still lack some.
    */
-  async drain(): Promise<void> {
+  async drain(): Promise<boolean> {
     const { location } = this.#options.sealed.bucket
     const describe = (): string => `The stop waits until ${location} has all data.`
-    if (this.#ended.signal.aborted) return
-    if (await withProgress(this.#options, describe, this.verify())) return
-    this.#options.warn(
-      'The server stops, and the backup may lack a whole copy of its store. Keep its folder, and start it again.'
-    )
+    // A backup that has ended has stopped its server, for a reason that is reported already.
+    return this.#ended.signal.aborted || withProgress(this.#options, describe, this.verify())
   }
 
-  /** Sends the last commits, and lets the next server take over at once. Stop the peer first. */
-  async stop(): Promise<void> {
+  /**
+   * Sends the last commits, and lets the next server take over at once. Stop the peer first.
+   * Resolves to false if commits remain unsent.
+   */
+  async stop(): Promise<boolean> {
     this.#ended.abort()
-    if (this.#sender === undefined) return
+    if (this.#sender === undefined) return true
     this.#sender.stop()
     const end = await atMost(
       this.#options.clock,
@@ -287,11 +287,9 @@ export class BackupStream {
       this.problems.has('segments') ? streamWaitMs : 3 * streamWaitMs,
       this.#sender.ended.then(() => true)
     )
-    if (end === undefined && this.#sender.unsentSinceMs !== Infinity)
-      this.#options.warn(
-        'The server has stopped, and the backup lacks its last changes. Keep its folder, and start it again.'
-      )
+    const hasSentAll = end !== undefined || this.#sender.unsentSinceMs === Infinity
     this.#sender.abandon()
+    return hasSentAll
   }
 
   /** Sends nothing more, as after a crash. */

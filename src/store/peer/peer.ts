@@ -57,6 +57,7 @@ import type {
   BackupSource,
   ForgetOptions,
   ForgetResult,
+  ExportOptions,
   ImportOptions,
   ImportResult,
   StopOptions
@@ -490,8 +491,8 @@ export class PublicPeer extends EventTarget implements Peer {
     })
   }
 
-  export(): AsyncIterable<Uint8Array<ArrayBuffer>> {
-    return this.#engineLink.call('export', {})
+  export(options?: ExportOptions): AsyncIterable<Uint8Array<ArrayBuffer>> {
+    return this.#engineLink.call('export', {}, options?.allowIncomplete === true)
   }
 
   async import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {

@@ -113,7 +113,7 @@ async function leave(): Promise<void> {
   await cleo.show(`${cleos.name}'s team`)
   await cleo.tick(cleos.task)
   for (const window of [ben, cleo]) await window.sees('waiting for the network')
-  await operator.types(`dynamesh backup night.tar.gz ${data}`, /saved/)
+  await operator.types(`dynamesh backup night.tar.gz --without key ${data}`, /saved/)
 }
 
 async function correct(): Promise<void> {
@@ -152,7 +152,8 @@ async function bringBack(): Promise<void> {
   await operator.types(`dynamesh restore night.tar.gz ${data}`, /dynamesh undo/, 78)
   await operator.types(
     `tar -xzf night.tar.gz server.backup; dynamesh restore server.backup ${data}`,
-    /kept out \d+ values.*dynamesh undo/
+    /kept out \d+ values.*dynamesh undo/,
+    65
   )
   assert.equal(await ada.task('Fix the tap').count(), 0)
   assert.equal(await operator.may(`dynamesh export --team ${trip.id} ${withModel}`), false)

@@ -127,3 +127,11 @@ test('a losing photo stays at the relay, also if it is encrypted in a form of th
   )
   await ada.expectKept(...photos)
 })
+
+test('a backup that would lack a photo fails, unless that is allowed', async () => {
+  const lost: FileReference[] = []
+  const [ada, stranger] = [await device(async () => lost), await device(async () => [])]
+  lost.push(await stranger.files.add(new Blob(['Only the stranger has this'])))
+  await expect(ada.files.export()).rejects.toMatchObject({ code: 'ERR_BACKUP_INCOMPLETE' })
+  expect((await ada.files.export({ allowIncomplete: true })).missing).toEqual(lost)
+})

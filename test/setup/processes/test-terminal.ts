@@ -27,6 +27,9 @@ export interface ProgramResult {
   readonly messages: readonly ParentMessage[]
 }
 
+/** Unless a test names an environment, `backup FILE` and `restore FILE` get this one. */
+export const withSecret = { DYNAMESH_BACKUP_SECRET: 'a secret that is only for tests' }
+
 /** Runs a command line within this process. */
 export async function runCommand(
   words: readonly string[],
@@ -42,7 +45,11 @@ export async function runCommand(
     stdoutIsTerminal: options.isTerminal ?? false,
     stderrIsTerminal: options.isTerminal ?? false,
     folder: options.folder ?? process.cwd(),
-    environment: options.environment ?? {},
+    environment:
+      options.environment ??
+      (/^(backup|restore)$/.test(words[0] ?? '') && words[1]?.startsWith('--') === false
+        ? withSecret
+        : {}),
     interrupted: options.interrupted ?? new AbortController().signal,
     print: async text => {
       output.push(Buffer.from(`${printableLines(text)}\n`))

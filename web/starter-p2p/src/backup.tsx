@@ -18,7 +18,7 @@ export function SaveBackup({ group, peer }: { group: Group; peer: Peer }) {
   const [partial, setPartial] = useState<Blob>()
   const name = `${nameOf(group)} ${new Date().toISOString().slice(0, 10)}`
   const save = async () => {
-    const { backup, missing } = await groups.files.of(peer).export()
+    const { backup, missing } = await groups.files.of(peer).export({ allowIncomplete: true })
     setPartial(missing.length > 0 ? backup : undefined)
     if (missing.length === 0) download(backup, `${name}.backup`)
   }

@@ -20,8 +20,12 @@ server.on('error', ({ message }) => {
   stop(1)
 })
 
-/** Lets running actions end. */
-const stop = (code: number) => void app.mesh.stop().then(() => process.exit(code))
+/** Lets running actions end. The stop fails, and logs why, if the backup lacks something. */
+const stop = (code: number) =>
+  void app.mesh.stop().then(
+    () => process.exit(code),
+    () => process.exit(1)
+  )
 for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => stop(0))
 // The store stops by itself if its folder goes. The supervisor then starts the app again.
 app.mesh.peer.stopped().subscribe(reason => reason && stop(1))

@@ -26,6 +26,13 @@ import { checked, folderParts, chunksOf } from './folder-parts.ts'
 import { fileAt, filesIn } from './folder-tree.ts'
 import { registerOriginal } from './wrapped-storage.ts'
 
+/** A property under this key survives `{ ...storage }`, and several copies of this file share it. */
+const folderKey = Symbol.for('dynamesh.storage-folder')
+
+/** The absolute path of a `folderStorage`, also of a wrapped one. */
+export const folderOfStorage = (storage: FileStorage): string | undefined =>
+  (storage as { [folderKey]?: string })[folderKey]
+
 /**
  * Keeps files in a folder, which is made if it is missing.
  *
@@ -60,6 +67,7 @@ export function folderStorage(folder: string): FileStorage {
   // remembers the unwrapped calls, so that the files' HTTP handler can notice a wrapper. The
   // handler then avoids the fast paths in `extended`, which would bypass it.
   return registerOriginal({
+    ...{ [folderKey]: root },
     has: async path => {
       if ((await sizeOf(path)) === undefined) return false
       // A caller takes `true` to mean that the file is safe. But the process that wrote the file

@@ -77,7 +77,7 @@ const dayMs = 86_400_000
 /**
  * The secret goes through no slow key derivation, so it has to be random, and too long to guess.
  */
-const secretLengthMin = 24
+export const secretLengthMin = 24
 
 const remedies: Remedies = {
   option: 'backup',

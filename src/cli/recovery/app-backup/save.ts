@@ -1,22 +1,26 @@
 /**
  * Saves the folder of a running app as a `.tar.gz`: its *label* (a small file with the cluster's
- * name and public key), the store's backup, the app's own files, and the uploads. The app keeps
- * running meanwhile, so the order matters, and the store is read first. Say that Ada signs up,
+ * name and public key), the store's backup, the app's own files, the uploads, and the manifest
+ * (`manifest.ts`).
+ *
+ * The app keeps running, so the order matters, and the store is read first. Say that Ada signs up,
  * uploads a photo, and then writes an entry that names it. If the backup has her entry, her account
  * and her photo existed before it, so the files that are read later have them. In the other order,
  * the backup could have the entry without the photo.
  */
 import { createWriteStream } from 'node:fs'
-import { lstat, mkdtemp, open, rm, stat } from 'node:fs/promises'
+import { lstat, mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import { createTarPacker } from 'modern-tar'
+import { secretLengthMin } from '../../../app/server/backup/options.ts'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import {
   appNames,
+  leftOutTexts,
   savedFilesIn,
   type AppLabel
 } from '../../../platforms/nodejs/app-folder/layout.ts'
@@ -25,8 +29,10 @@ import { reasonOf } from '../../../store/support/text.ts'
 import type { LocalAccess } from '../../access/access.ts'
 import { checkBackup } from '../../shell/report/backup-summary.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
+import { lackedPartitions, lackedUploads, type Lack } from './lacks.ts'
+import { sealKey, secretIn, type Manifest } from './manifest.ts'
 import { isDatabase, isPartOfDatabase, snapshotOf } from './sqlite.ts'
-import { hasKey, type AppSummary } from './summary.ts'
+import { isKeyOf, type AppSummary } from './summary.ts'
 
 export interface Saving {
   readonly folder: string
@@ -87,6 +93,7 @@ async function addAll(saving: Saving, scratch: string, add: AddFile): Promise<Ap
   const { folder, label, terminal } = saving
   const takenAt = new Date().toISOString()
   await add(appNames.label, join(folder, appNames.label))
+  const lacks = [...(await lackedPartitions(saving.access)), ...lackedUploads(label)]
   const copies = await addStore(saving, join(scratch, 'store'), add)
   // The folder of uploads may be a symbolic link to a disk that is not mounted. `stat` then throws.
   // Without this check, the backup would succeed as if the app had no uploads.
@@ -95,7 +102,12 @@ async function addAll(saving: Saving, scratch: string, add: AddFile): Promise<Ap
   let files = 0
   const leftOut = (name: string, why: string): void =>
     terminal.note(`${printableJson(name)} is not saved: ${why}.`)
-  for await (const name of savedFilesIn(folder, '', undefined, leftOut)) {
+  const deadLinks: string[] = []
+  const names = savedFilesIn(folder, '', appNames.key, (name, why) => {
+    leftOut(name, leftOutTexts[why])
+    if (why === 'deadLink') deadLinks.push(name)
+  })
+  for await (const name of names) {
     const file = join(folder, name)
     // Only the app's own databases get a snapshot. One that a user has uploaded is saved as it is.
     const isAppFile = !name.startsWith(`${appNames.uploads}/`)
@@ -108,7 +120,36 @@ async function addAll(saving: Saving, scratch: string, add: AddFile): Promise<Ap
       isAppFile && isDatabase(file) ? await snapshotOf(file, scratch, saving.access) : file
     if (await add(name, source)) terminal.redraw(`saving: ${++files} files`)
   }
-  return { cluster: label.cluster, takenAt, copies, files, hasKey: await hasKey(folder, label) }
+  if (deadLinks.length > 0)
+    lacks.push({
+      part: 'files',
+      text: `Links such as ${printableJson(deadLinks[0])} lead nowhere: mount their disk, or delete them.`
+    })
+
+  const key = await savedKey(saving)
+  const manifest: Manifest = { format: 2, sealedKey: key.sealed, lacks: [...lacks, ...key.lacks] }
+  const manifestFile = join(scratch, appNames.manifest)
+  await writeFile(manifestFile, JSON.stringify(manifest))
+  await add(appNames.manifest, manifestFile)
+  const hasKey = key.sealed !== undefined
+  return { cluster: label.cluster, takenAt, copies, files, hasKey, lacks: manifest.lacks }
+}
+
+/**
+ * Encrypts the app's key with the command's secret, or else with that of the running app's
+ * continuous backup. Without a secret, the key is left out. An app that gets its key from a variable has
+ * none to save, since its operator keeps that key.
+ */
+async function savedKey(saving: Saving): Promise<{ sealed?: string; lacks: readonly Lack[] }> {
+  const { folder, label, access, terminal } = saving
+  const key = (await unlessMissing(readFile(join(folder, appNames.key), 'utf8'))) ?? ''
+  if (!(await isKeyOf(key, label))) return { lacks: [] }
+  const secret = secretIn(terminal) ?? (await access.backup())?.options.secret ?? ''
+  if (secret.length >= secretLengthMin) return { sealed: await sealKey(key, secret), lacks: [] }
+  const text =
+    "The app's key is left out, since it is saved only encrypted: set DYNAMESH_BACKUP_SECRET to " +
+    'what "dynamesh secret" prints, and keep a copy of that off this machine.'
+  return { lacks: [{ part: 'key', text }] }
 }
 
 /**

@@ -1,22 +1,18 @@
 /** What `backup` and `restore` show of the backup of an app. */
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { appNames, type AppLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
+import type { AppLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
 import { pairs } from '../../shell/terminal/table.ts'
+import type { Lack } from './lacks.ts'
 
 export interface AppSummary {
   readonly cluster: string
   readonly takenAt: string
   /** The number of stored keys, or `undefined` for an app server that stores nothing. */
   readonly copies: number | undefined
-  /** The number of saved files: the uploads, the key and the app's own files. */
+  /** The number of saved files: the uploads and the app's own files. */
   readonly files: number
   /** True if the backup contains the app's signing key. */
   readonly hasKey: boolean
-}
-
-export async function hasKey(folder: string, label: AppLabel): Promise<boolean> {
-  return isKeyOf(await readFile(join(folder, appNames.key), 'utf8').catch(() => ''), label)
+  readonly lacks: readonly Lack[]
 }
 
 /**
@@ -47,7 +43,7 @@ export function appSummaryText(done: string, file: string, summary: AppSummary):
     [
       'key',
       summary.hasKey
-        ? 'in the backup, so keep the backup secret'
+        ? 'in the backup'
         : 'not in the backup: the app needs the same DYNAMESH_KEY after a restore'
     ]
   ])

@@ -2,10 +2,10 @@
  * Checks the `.tar.gz` backup of an app (`save.ts`), and unpacks it into an empty folder.
  *
  * The archive has the app's *label*, a small file with the cluster's name and its public key (the
- * `authority`). It also has the backup of the store's data, the uploads, and the app's other files,
- * among which may be its private key.
+ * `authority`). It also has the backup of the store's data, the uploads, the app's other files,
+ * and a manifest with its encrypted private key (`manifest.ts`).
  */
-import { open, readdir, stat, utimes } from 'node:fs/promises'
+import { open, readdir, stat, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
@@ -28,22 +28,43 @@ import { reasonOf } from '../../../store/support/text.ts'
 import { checkBackup, type BackupSummary } from '../../shell/report/backup-summary.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 import { bytesOf } from '../../shell/terminal/backup-file.ts'
+import { manifestIn, openKey, secretIn, type Manifest } from './manifest.ts'
 import { isKeyOf, type AppSummary } from './summary.ts'
 
 const smallFileBytesMax = 4096
 
-/** Reads the whole archive, and returns a summary. Throws `ERR_BACKUP_CORRUPT` if it is damaged. */
-export async function checkApp(file: string, terminal: Terminal): Promise<AppSummary> {
+export interface CheckedApp {
+  readonly summary: AppSummary
+  /** The decrypted key of the manifest. */
+  readonly key: string | undefined
+}
+
+/**
+ * Reads the whole archive. Throws `ERR_BACKUP_CORRUPT` if it is damaged, and `ERR_CONFIG` if its key
+ * cannot be decrypted. With `skipsKey`, an encrypted key is left alone.
+ */
+export async function checkApp(
+  file: string,
+  terminal: Terminal,
+  skipsKey: boolean
+): Promise<CheckedApp> {
+  // An archive of format 1 has no manifest.
+  let manifest: Omit<Manifest, 'format'> = { lacks: [] }
   let label: AppLabel | undefined
   let store: BackupSummary | undefined
   let takenAt = ''
-  let key = ''
+  let plainKey = ''
   let files = 0
   try {
     for await (const { header, body } of entriesOf(file, terminal)) {
       const isSmall = header.size <= smallFileBytesMax
+      const smallText = async (): Promise<string> => (isSmall ? text(body) : '')
       if (header.name === appNames.label) {
-        label = labelIn(isSmall ? await text(body) : '', file)
+        label = labelIn(await smallText(), file)
+        continue
+      }
+      if (header.name === appNames.manifest) {
+        manifest = manifestIn(await smallText(), file)
         continue
       }
       takenAt = header.mtime?.toISOString() ?? takenAt
@@ -53,7 +74,7 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
       // `appNames.restored` is the file with the backup of the store's data, which is checked in
       // depth. The app's other files are only read to their ends, and discarded.
       if (header.name === appNames.restored) store = await checkBackup(body, terminal, 'checking')
-      else if (header.name === appNames.key && isSmall) key = await text(body)
+      else if (header.name === appNames.key && isSmall) plainKey = await text(body)
       else await body.pipeTo(new WritableStream())
       if (header.name !== appNames.restored) terminal.redraw(`checking: ${++files} files`)
     }
@@ -64,8 +85,26 @@ export async function checkApp(file: string, terminal: Terminal): Promise<AppSum
   }
   if (label === undefined) throw noAppError(file)
   const { cluster } = label
-  const hasKey = await isKeyOf(key, label)
-  return { cluster, takenAt: store?.takenAt ?? takenAt, copies: store?.copies, files, hasKey }
+  const { sealedKey, lacks } = manifest
+  const key = skipsKey ? undefined : await decryptedKey(sealedKey, file, terminal)
+  const hasKey = await isKeyOf(key ?? plainKey, label)
+  takenAt = store?.takenAt ?? takenAt
+  return { summary: { cluster, takenAt, copies: store?.copies, files, hasKey, lacks }, key }
+}
+
+async function decryptedKey(
+  sealedKey: string | undefined,
+  file: string,
+  terminal: Terminal
+): Promise<string | undefined> {
+  if (sealedKey === undefined) return undefined
+  const secret = secretIn(terminal)
+  const key = secret && (await openKey(sealedKey, secret))
+  if (key !== undefined) return key
+  throw new StoreError(
+    'ERR_CONFIG',
+    `The app's key in ${file} is encrypted, and DYNAMESH_BACKUP_SECRET is ${secret ? 'another secret' : 'not set'}. Set it as it was for the backup. If that secret is lost, --without key restores all else. Nothing was changed.`
+  )
 }
 
 /**
@@ -106,11 +145,21 @@ export async function mustBeEmpty(folder: string): Promise<void> {
   )
 }
 
-export async function unpackApp(file: string, folder: string, terminal: Terminal): Promise<void> {
+/** `key` is what `checkApp` has decrypted. */
+export async function unpackApp(
+  file: string,
+  folder: string,
+  key: string | undefined,
+  terminal: Terminal
+): Promise<void> {
   await fillFolder(folder, async staging => {
     const parents = new Set<string>()
     let files = 0
     for await (const { header, body } of entriesOf(file, terminal)) {
+      if (header.name === appNames.manifest) {
+        await body.pipeTo(new WritableStream())
+        continue
+      }
       const path = join(staging, header.name)
       if (!parents.has(dirname(path))) await makePrivateFolder(dirname(path))
       parents.add(dirname(path))
@@ -121,6 +170,8 @@ export async function unpackApp(file: string, folder: string, terminal: Terminal
       await syncFile(handle)
       terminal.redraw(`restoring: ${++files} files`)
     }
+    if (key !== undefined)
+      await writeFile(join(staging, appNames.key), key, { mode: 0o600, flush: true })
     for (const parent of parents) await syncFolder(parent)
     // The files are still in `staging`. Something else may have filled the folder meanwhile.
     await mustBeEmpty(folder)

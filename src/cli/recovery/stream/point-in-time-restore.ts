@@ -3,15 +3,17 @@
  * continuous backup, in one of three ways: `--check` only reads it, a server that runs on `--data`
  * merges it into its store, and otherwise it is unpacked into the empty folder of an app.
  */
+import { text } from 'node:stream/consumers'
 import { replicaPolicy } from '../../../app/policy/replica-policy.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { fillFolder } from '../../../platforms/nodejs/app-folder/filling.ts'
-import { appNames, readLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
+import { appNames, labelIn, readLabel } from '../../../platforms/nodejs/app-folder/layout.ts'
 import type { ImportOptions } from '../../../store/api/device.ts'
 import { printableJson } from '../../../store/support/escape.ts'
 import type { LocalAccess } from '../../access/access.ts'
 import { dataFolder, localAccess } from '../../access/open-access.ts'
 import { mustBeEmpty } from '../app-backup/unpack.ts'
+import { acceptedParts, lackedUploads, mustLackNothing } from '../app-backup/lacks.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Invocation } from '../../shell/invocation/command.ts'
 import { pairs } from '../../shell/terminal/table.ts'
@@ -25,11 +27,16 @@ export async function restorePointInTime(
 ): Promise<void> {
   if (invocation.switch('check')) {
     const opened = await checkAndReport(invocation, terminal)
-    if (opened.gaps.length === 0) return report('intact', opened, invocation, terminal)
-    throw new StoreError(
-      'ERR_BACKUP_CORRUPT',
-      'That moment can be restored only with the gaps above. If a server has just started, check again in a minute.'
-    )
+    if (opened.gaps.length > 0)
+      throw new StoreError(
+        'ERR_BACKUP_CORRUPT',
+        'That moment can be restored only with the gaps above. If a server has just started, check again in a minute.'
+      )
+    await report('intact', opened, invocation, terminal)
+    // Only the backup of an app has a label.
+    const label = opened.found.files().get(appNames.label)
+    const lacks = label ? lackedUploads(labelIn(await text(label.read()), appNames.label)) : []
+    return mustLackNothing('The backup is intact', lacks, acceptedParts(invocation))
   }
   const server = await runningServer(invocation, terminal)
   if (server === undefined) return unpack(invocation, terminal)

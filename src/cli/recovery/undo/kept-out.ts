@@ -26,7 +26,8 @@ import { lastingValuesOf, siblingsIn } from './saved-data.ts'
 const isReserved = (key: Uint8Array): boolean => (partsOf(key)?.[0] ?? key)[0] === 0x40
 
 /**
- * Compares the backup in `file` with the cluster's present values, and returns the count.
+ * Compares the backup in `file` with the cluster's present values, and returns the count of
+ * superseded `values`, and how many of those are of a key that is `deleted` now.
  * `onlyUnsent` says that the restore has taken only the backup's unsent writes, so only those are
  * compared.
  *
@@ -38,8 +39,9 @@ export async function countSuperseded(
   file: string,
   onlyUnsent: boolean,
   terminal: Terminal
-): Promise<number | undefined> {
+): Promise<{ readonly values: number; readonly deleted: number } | undefined> {
   let superseded = 0
+  let deleted = 0
   let compared = 0
   try {
     for await (const { head, entries } of readBackup(bytesOf(file))) {
@@ -57,11 +59,12 @@ export async function countSuperseded(
         const now = valuesOf(siblings)
         const then = saved[index++]?.values ?? []
         superseded += then.filter(value => !now.some(other => equalBytes(other, value))).length
+        if (now.length === 0) deleted += then.length
       }
       compared += entries.length
       terminal.redraw(`comparing: ${copiesText(compared, head)}`)
     }
-    return superseded
+    return { values: superseded, deleted }
   } catch (error) {
     if (isStoreError(error)) return undefined
     throw error

@@ -11,6 +11,7 @@ export const exitCode = {
   notFound: 1,
   siblings: 2,
   usage: 64,
+  incomplete: 65,
   unavailable: 69,
   internal: 70,
   io: 74,
@@ -32,6 +33,7 @@ export const exitCodeHelp: readonly (readonly [code: number, meaning: string])[]
     'the key has several concurrent values and the command needs to know what to do with them'
   ],
   [exitCode.usage, 'wrong command, flag or argument; key, value or context not acceptable'],
+  [exitCode.incomplete, 'a backup or a restore was made, but lacks what the message names'],
   [exitCode.unavailable, 'no peer reachable, port or data folder in use'],
   [exitCode.internal, 'a mistake of dynamesh itself'],
   [exitCode.io, 'reading or writing a file or the data folder failed'],
@@ -51,6 +53,7 @@ const BY_CODE: { readonly [Code in ErrorCode]?: number } = {
   ERR_VALUE_TOO_LARGE: exitCode.usage,
   ERR_VALUE_TOO_DEEP: exitCode.usage,
   ERR_REJECTED: exitCode.usage,
+  ERR_BACKUP_INCOMPLETE: exitCode.incomplete,
   ERR_MAX_KEYS: exitCode.io,
   ERR_WIRE_UNSUPPORTED: exitCode.config
 }

@@ -58,7 +58,7 @@ export async function replicaEntries(
     const merged = before ? mergeRecords(lengthened(before.record, record.context), record) : record
     found.set(place, { key: key ?? before?.key, record: withValuesOf(before?.record, merged) })
   }
-  for await (const { entries, graves } of readBackup(peer.export())) {
+  for await (const { entries, graves } of readBackup(peer.export({ allowIncomplete: true }))) {
     for (const { place, record } of graves) add(toHex(place), undefined, record)
     for (const { key, record } of entries) add(toHex(position(key)), key, record)
   }

@@ -17,9 +17,10 @@ import { atomicWrite } from '../../../adapters/filesystem/atomic-write.ts'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { makeFolder, makePrivateFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { anewAdvice } from '../../../store/support/start-anew.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { authorityOf, createKey } from '../authority.ts'
-import { appNames, isContent, readLabel, type AppLabel } from './layout.ts'
+import { appNames, isContent, readLabel, type AppLabel, type UploadsPlace } from './layout.ts'
 
 export interface FolderSettings {
   /** An absolute path. */
@@ -33,6 +34,7 @@ export interface FolderSettings {
   /** The URLs of the machines that all run this app. This machine's own URL may be among them. */
   readonly machines: readonly string[]
   readonly startAnew: boolean
+  readonly uploadsPlace: UploadsPlace
 }
 
 export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices' | 'keyMadeAtMs'> {
@@ -48,8 +50,6 @@ export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices
   readonly writeLabel: () => Promise<void>
 }
 
-const anewAdvice = 'start once with DYNAMESH_START_ANEW=1'
-
 export async function openAppFolder(settings: FolderSettings): Promise<AppFolder> {
   const { folder, cluster, startAnew } = settings
   await makeFolder(dirname(folder))
@@ -58,6 +58,7 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const { label, hasData, isRestored } = found
   const joins = joinsOthers(settings)
   validateFolder(settings, found)
+  await mustNotHideUploads(settings, found)
   const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   // An app that has had a key has also had a store. If this folder has no data, and no other server
@@ -86,7 +87,8 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
     cluster,
     authority,
     takesAllDevices,
-    keyMadeAtMs
+    keyMadeAtMs,
+    uploads: settings.uploadsPlace
   } satisfies AppLabel)
   return {
     ...clusterKey,
@@ -121,6 +123,46 @@ function validateFolder(
     throw buildFolderError(folder)
   if (machines.length === 0 && isJoining) throw halfFilledError(folder)
   if (machines.length > 0 && isRestored) throw restoredMachineError(folder)
+}
+
+/**
+ * Refuses a start that would look for the uploads in a place where they are not. Each old photo
+ * would answer 404. A start with a bucket moves the folder's uploads there, and a change between a
+ * bucket and a `files.storage` may well name the same place, so those pass.
+ */
+async function mustNotHideUploads(
+  { folder, startAnew, uploadsPlace: now }: FolderSettings,
+  { label }: Contents
+): Promise<void> {
+  if (startAnew) return
+  const before = label?.uploads
+  const leavesFolder = before === 'folder' && now === 'storage'
+  const returnsToFolder = before !== undefined && before !== 'folder' && now === 'folder'
+  if (!leavesFolder && !returnsToFolder) return
+  const uploads = join(folder, appNames.uploads)
+  const hasUploads = await hasFile(uploads)
+  if (leavesFolder && hasUploads)
+    throw new StoreError(
+      'ERR_CONFIG',
+      `${uploads} has uploads, which the new files.storage would hide. Move them into that ` +
+        'storage. Or name a bucket in DYNAMESH_FILES instead, and the start moves them.'
+    )
+  if (returnsToFolder && !hasUploads)
+    throw new StoreError(
+      'ERR_CONFIG',
+      `This app has its uploads in ${before === 'bucket' ? 'DYNAMESH_FILES' : 'files.storage'}, ` +
+        `which is no longer set. Set it again, or copy the uploads into ${uploads}. To go on ` +
+        `without them, ${anewAdvice()}.`
+    )
+}
+
+/** Hidden folders do not count, since they have only the markers of uploads. */
+async function hasFile(folder: string): Promise<boolean> {
+  for (const entry of (await unlessMissing(readdir(folder, { withFileTypes: true }))) ?? []) {
+    if (!isContent(entry.name)) continue
+    if (!entry.isDirectory() || (await hasFile(join(folder, entry.name)))) return true
+  }
+  return false
 }
 
 const needsOthersData = ({ machines }: FolderSettings, found: Contents): boolean =>
@@ -238,7 +280,7 @@ const noStoreError = (folder: string): StoreError =>
     'ERR_CONFIG',
     `${folder} has no store, but this app has a key already, so its volume may be lost or not ` +
       `mounted. Mount it, or run "dynamesh restore BACKUP --data ${folder}". If other servers have ` +
-      `the data, name them in DYNAMESH_MACHINES or DYNAMESH_JOIN. If the app is new, ${anewAdvice}.`
+      `the data, name them in DYNAMESH_MACHINES or DYNAMESH_JOIN. If the app is new, ${anewAdvice()}.`
   )
 
 const halfFilledError = (folder: string): StoreError =>
@@ -262,12 +304,12 @@ const noKeyError = (file: string, joins: boolean): StoreError =>
       ? 'To join other servers, this app server needs their key. Put it into DYNAMESH_KEY. The first ' +
           `app server has it in the file "${appNames.key}" of its folder.`
       : `This app has run before, but ${file} is missing, and DYNAMESH_KEY is not set. Put the key ` +
-          `into one of them. If it is lost for good, ${anewAdvice}: the data stays, and gets a new key.`
+          `into one of them. If it is lost for good, ${anewAdvice()}: the data stays, and gets a new key.`
   )
 
 const otherKeyError = (folder: string): StoreError =>
   new StoreError(
     'ERR_CONFIG',
     `${folder} was made with another key than the one that is given now. Check DYNAMESH_KEY. ` +
-      `To replace the key on purpose, ${anewAdvice}: the data stays. Nothing was changed.`
+      `To replace the key on purpose, ${anewAdvice()}: the data stays. Nothing was changed.`
   )

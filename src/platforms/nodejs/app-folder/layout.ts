@@ -20,6 +20,8 @@ export const appNames = {
    * restored.
    */
   origin: 'server.origin',
+  /** Only in an archive of `dynamesh backup`: its format, and the encrypted key. */
+  manifest: 'server.manifest',
   /**
    * An empty marker file, which exists until a new machine has got all its data from the others.
    */
@@ -47,7 +49,13 @@ export interface AppLabel {
   readonly takesAllDevices: boolean
   /** When a start made the key in this folder. A folder from before 0.6.0 lacks this field. */
   readonly keyMadeAtMs?: number | undefined
+  /** Where the last start stored uploads. A folder from before 0.11.0 lacks this field. */
+  readonly uploads?: UploadsPlace | undefined
 }
+
+/** The app's own folder, the bucket of `DYNAMESH_FILES`, or a `files.storage` that is elsewhere. */
+export type UploadsPlace = (typeof uploadsPlaces)[number]
+const uploadsPlaces = ['folder', 'bucket', 'storage'] as const
 
 /** `undefined` for a folder in which no app has run. */
 export async function readLabel(folder: string): Promise<AppLabel | undefined> {
@@ -58,7 +66,7 @@ export async function readLabel(folder: string): Promise<AppLabel | undefined> {
 
 /** Throws `ERR_STORE_VERSION` or `ERR_CONFIG`. */
 export function labelIn(text: string, file: string): AppLabel {
-  const { format, cluster, authority, takesAllDevices, keyMadeAtMs } = fieldsOf(text)
+  const { format, cluster, authority, takesAllDevices, keyMadeAtMs, uploads } = fieldsOf(text)
   if (typeof format === 'number' && format > 1)
     throw new StoreError(
       'ERR_STORE_VERSION',
@@ -70,7 +78,8 @@ export function labelIn(text: string, file: string): AppLabel {
       cluster,
       authority,
       takesAllDevices: takesAllDevices === true,
-      ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs })
+      ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs }),
+      uploads: uploadsPlaces.find(place => place === uploads)
     }
   throw new StoreError(
     'ERR_CONFIG',
@@ -92,7 +101,13 @@ function fieldsOf(text: string): Record<string, unknown> {
  * restore, upload or write.
  */
 const excludedPaths =
-  /^(server|server\.(backup|origin)|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
+  /^(server|server\.(backup|origin|manifest)|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
+
+/** Why a file is left out. A dead link may lead to a disk that is not mounted. */
+export const leftOutTexts = {
+  unfinished: 'its name says that it is unfinished',
+  deadLink: 'it is a link that leads nowhere'
+} as const
 
 /**
  * Yields the files below `parent` that a backup takes, as paths relative to `root`. `parent` is
@@ -103,7 +118,7 @@ export async function* savedFilesIn(
   root: string,
   parent: string,
   skipped?: string,
-  onLeftOut?: (path: string, why: string) => void
+  onLeftOut?: (path: string, why: keyof typeof leftOutTexts) => void
 ): AsyncGenerator<string> {
   const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
   // The order matters for uploads. A *receipt* in `uploads/.arrived` says that the server has an
@@ -122,9 +137,9 @@ export async function* savedFilesIn(
         : await unlessMissing(stat(join(root, path)))
     if (found?.isDirectory() === true) yield* savedFilesIn(root, `${path}/`, skipped, onLeftOut)
     else if (found?.isFile() === true) yield path
-    else if (path.endsWith('.partial')) onLeftOut?.(path, 'its name says that it is unfinished')
+    else if (path.endsWith('.partial')) onLeftOut?.(path, 'unfinished')
     else if (found === undefined && !excludedPaths.test(path) && (await isLink(join(root, path))))
-      onLeftOut?.(path, 'it is a link that leads nowhere')
+      onLeftOut?.(path, 'deadLink')
   }
 }
 

@@ -11,6 +11,7 @@ import { chmod, rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { performance as loop } from 'node:perf_hooks'
+import process from 'node:process'
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { filesystemError } from '../../../adapters/filesystem/filesystem-error.ts'
@@ -18,6 +19,7 @@ import { syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { giveWayToConnections } from '../../../adapters/filesystem/waiting-connections.ts'
 import type { HandedSockets } from '../../../adapters/libp2p/admission/handed-sockets.nodejs.ts'
 import { loadTransports, nodejsTransports } from '../../../adapters/libp2p/transports.nodejs.ts'
+import { pausedBy, pauseKey } from '../../../app/keys/action-keys.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { PeerOptions } from '../../../store/api/options.ts'
@@ -49,6 +51,7 @@ import {
   type FolderSettings
 } from '../app-folder/folder.ts'
 import { appNames } from '../app-folder/layout.ts'
+import { mustBeOnVolume } from '../app-folder/volume.ts'
 import { checkReturningMachine, startNewMachine } from './machines.ts'
 import { ReturningTabs } from './returning-tabs.ts'
 import { passWebSocket, requestForPeer } from './web-sockets.ts'
@@ -120,7 +123,10 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     waitMs: settings.folderWaitMs,
     warn: (message: string) => logger.warn(message)
   }
-  if (backupStart && (await needsRestore(settings))) await restoreFolder(backupStart, settings)
+  if (await needsRestore(settings)) {
+    if (backupStart) await restoreFolder(backupStart, settings)
+    else if (!settings.startAnew) await mustBeOnVolume(folder, process.env)
+  }
   // Each attempt looks at the folder again, since the process before it may have changed it.
   const [opened, peer] = await retryWhileLocked(settings, () =>
     openFolderAndPeer(settings, platform)
@@ -186,7 +192,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       close: () => control.close(() => (stores ? stop() : leave(peer)))
     }
   } catch (error) {
-    await stop()
+    await stop().catch(() => undefined)
     throw error
   }
 }
@@ -277,9 +283,22 @@ const inUseError = (folder: string, cause: StoreError): StoreError =>
  */
 async function importRestored(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
   if (!(await importUnpacked(peer, settings))) await importFile(peer, file, settings)
+  else if (settings.backup === undefined) await pauseRehearsal(peer, settings)
   await rm(file)
   await syncFolder(settings.folder)
   await rm(join(settings.folder, appNames.origin), { force: true })
+}
+
+/**
+ * A folder from the continuous backup that starts without that backup is a rehearsal, or a look at
+ * old data. The real app still runs, so this copy must not send its due mails a second time.
+ */
+async function pauseRehearsal(peer: Peer, { folder, logger }: StoreSettings): Promise<void> {
+  await peer.update(pauseKey, () => pausedBy.operator)
+  logger.warn(
+    'This restored copy runs without its backup, so its actions, jobs and hooks are paused. If it ' +
+      `is to be the real app, run "dynamesh actions resume --data ${folder}".`
+  )
 }
 
 async function importFile(peer: Peer, file: string, settings: StoreSettings): Promise<void> {

@@ -241,9 +241,10 @@ export class AppFiles implements StreamFiles {
   /**
    * Returns the names of the files of this kind in the folder, and of the tracked ones that have
    * gone. It throws if the disk is missing. Otherwise all files would seem to be gone, and the
-   * backup would record them as deleted.
+   * backup would record them as deleted. For the same reason, it leaves out the names behind a link
+   * that leads nowhere, and adds that link to `deadLinks`.
    */
-  async #names(kind: FileKind): Promise<ReadonlySet<string>> {
+  async #names(kind: FileKind, deadLinks: string[] = []): Promise<ReadonlySet<string>> {
     const isForUploads = kind === 'uploads'
     const names = new Set([...this.#tracked.keys()].filter(name => isUpload(name) === isForUploads))
     // `root` is the path whose absence shows that the disk is missing. For the app's own files it
@@ -254,8 +255,12 @@ export class AppFiles implements StreamFiles {
     if (mustExist) await stat(root)
     const found = isForUploads
       ? savedFilesIn(this.#folder, uploadsPrefix)
-      : savedFilesIn(this.#folder, '', appNames.uploads)
+      : savedFilesIn(this.#folder, '', appNames.uploads, (path, why) => {
+          if (why === 'deadLink') deadLinks.push(path)
+        })
     for await (const name of found) names.add(name)
+    for (const name of names)
+      if (deadLinks.some(link => `${name}/`.startsWith(`${link}/`))) names.delete(name)
     return isForUploads ? names : names.add(appNames.label)
   }
 
@@ -317,7 +322,8 @@ export class AppFiles implements StreamFiles {
   }
 
   async #scanOwnFiles({ isUrgent }: { readonly isUrgent: boolean }): Promise<void> {
-    const names = await this.#names('files')
+    const deadLinks: string[] = []
+    const names = await this.#names('files', deadLinks)
     const changed: (readonly [name: string, fingerprint: string])[] = []
     const logs = new Set<string>()
     // SQLite's logs, such as `app.db-wal`, are copied together with their database, so they are
@@ -332,7 +338,9 @@ export class AppFiles implements StreamFiles {
       for (const suffix of logSuffixes) logs.add(name + suffix)
       if (this.#isDue(name, fingerprint, isUrgent)) changed.push([name, fingerprint])
     }
-    const failures: string[] = []
+    const failures = deadLinks.map(
+      link => `The link ${link} leads nowhere: mount its disk, or delete it.`
+    )
     while (changed.length > 0)
       failures.push(...(await this.#sendOwn(changed.splice(0, snapshotsPerBatch))))
     if (failures.length === 0) this.#stream().problems.succeeded('files')

@@ -33,7 +33,7 @@ export const sealedBucketOf = ({ bucket, secret }: BackupSettings): SealedBucket
 export const keyedHash = (secret: string, text: string): string =>
   createHmac('sha256', secret).update(`dynamesh stream name ${text}`).digest('hex').slice(0, 32)
 
-function cipherOf(secret: string): Cipher {
+export function cipherOf(secret: string): Cipher {
   const keyOf = (salt: Uint8Array): Uint8Array =>
     new Uint8Array(hkdfSync('sha256', secret, salt, 'dynamesh stream 1', 32))
   return {

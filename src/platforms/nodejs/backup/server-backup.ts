@@ -8,6 +8,7 @@ import { hash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { BackupStatus } from '../../../store/api/backup.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { runOf } from '../../../store/peer/service/direct-link.ts'
@@ -26,7 +27,7 @@ export interface BackupStart {
 
 /** What a command on this machine needs to read the backup by itself. */
 export interface BackupAccess extends Pick<BackupSettings, 'filesVariables'> {
-  readonly options: object
+  readonly options: { readonly secret?: string | undefined }
   readonly status: BackupStatus
   /** The last segment that the server has uploaded. */
   readonly sent: { readonly id: number; readonly last: number } | undefined
@@ -46,7 +47,8 @@ export interface ServerBackup {
   /**
    * Stops the backup and the peer. The files are sent first, while the peer still holds its folder.
    * Then the peer stops. The last segment is uploaded only after that, so that the backup has all
-   * of the peer's commits.
+   * of the peer's commits. If the backup lacks something after all, this rejects with
+   * `ERR_BACKUP_INCOMPLETE` once everything has stopped, so that nobody discards the folder.
    */
   stop(): Promise<void>
 }
@@ -92,17 +94,32 @@ export async function startBackup(
       // The changed files begin to go out at once. `drain` may wait for a long verification of the
       // backup, and a supervisor may kill the process before that has ended.
       void files?.sendChangedOwn()
-      await stream.drain()
+      let isWhole = await stream.drain()
       await files?.stop()
       try {
         await peer.stop()
       } finally {
-        await stream.stop()
+        if (!(await stream.stop())) isWhole = false
         backup.bucket.close?.()
       }
+      const { problems } = stream
+      // A server that has lost its lease or its folder has stopped for that reason, and has said so.
+      if (problems.has('lease')) return
+      if (isWhole && !problems.has('files') && !problems.has('uploads')) return
+      const error = incompleteError(stream.status())
+      // A framework may stop the app, and drop the error.
+      warn(error.message)
+      throw error
     }
   }
 }
+
+const incompleteError = ({ location, problem }: BackupStatus): StoreError =>
+  new StoreError(
+    'ERR_BACKUP_INCOMPLETE',
+    `The server has stopped, and ${location} may lack some of its data. Keep its folder, and start ` +
+      `it again. ${problem?.message ?? ''}`.trimEnd()
+  )
 
 /**
  * Call at a start without a backup. If the server had a backup before, its commits from now on are

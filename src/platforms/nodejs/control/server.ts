@@ -63,10 +63,13 @@ export async function controlServer(peer: ControlledPeer, folder: string): Promi
       // The socket is removed before the peer stops. Afterwards another process may have taken the
       // folder, and a later removal would delete that process's socket.
       await endpoint.release().catch(() => undefined)
-      await settle()
-      server.closeIdleConnections()
-      setTimeout(() => server.closeAllConnections(), 1000).unref()
-      await closed
+      try {
+        await settle()
+      } finally {
+        server.closeIdleConnections()
+        setTimeout(() => server.closeAllConnections(), 1000).unref()
+        await closed
+      }
     }
   }
 }

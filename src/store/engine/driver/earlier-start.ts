@@ -24,6 +24,21 @@ const startKey = metaKey('expiry-start')
 /** If no more than this has passed between two starts, the clock is taken to be right. */
 export const plausibleStepMs: number = 2 * 86_400_000
 
+const confirmations = new WeakMap<object, Promise<number>>()
+
+/**
+ * `confirmedByEarlierStart` for one run of a peer. The sweep and a device's backup both ask, and the
+ * first answer overwrites the earlier start, so it is kept.
+ */
+export function confirmedInRun(
+  { ringPeer, storage }: { readonly ringPeer: object; readonly storage: Storage },
+  startMs: number
+): Promise<number> {
+  const confirmed = confirmations.get(ringPeer) ?? confirmedByEarlierStart(storage, startMs)
+  confirmations.set(ringPeer, confirmed)
+  return confirmed
+}
+
 /**
  * Returns the wall time up to which values may be deleted, or 0 if an earlier start confirms
  * nothing. It also records this start for the next. Never rejects.

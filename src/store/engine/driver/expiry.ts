@@ -31,7 +31,7 @@ import { clockDistrustMs } from '../../../dynamo/protocol/membership/server-cloc
 import { ownersOf } from '../../../dynamo/protocol/partition/routing.ts'
 import { parseTombstoneKey } from '../../../dynamo/protocol/replica/tombstone-index.ts'
 import { intactRows } from '../disk/intact-rows.ts'
-import { confirmedByEarlierStart, plausibleStepMs } from './earlier-start.ts'
+import { confirmedInRun, plausibleStepMs } from './earlier-start.ts'
 import type { Run } from './run.ts'
 
 /**
@@ -157,7 +157,10 @@ export class Expiry {
       const due = parseTombstoneKey(indexRowKey)
       if (due === undefined) continue
       if (ringPeer.clocks.isAlone)
-        this.#confirmedMs ??= await confirmedByEarlierStart(storage, this.#startedWallMs)
+        this.#confirmedMs ??= await confirmedInRun(this.#dependencies, this.#startedWallMs)
+      // A device with friends records its start too, for its backups (`expired-copies.ts`).
+      else if (!this.#dependencies.options.durable)
+        void confirmedInRun(this.#dependencies, this.#startedWallMs)
       if (due.atMs > this.#trustedNowMs() || this.#state === 'stopped') {
         nextMs = Math.min(nextMs, due.atMs)
         break

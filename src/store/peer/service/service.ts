@@ -11,7 +11,7 @@ import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import type { ImportOptions } from '../../api/device.ts'
 import type { SyncState } from '../../api/sync.ts'
 import { keysOf } from '../../engine/cluster/status.ts'
-import { isBackupWhole } from './whole-backup.ts'
+import { isBackupWhole, mustNotAwaitData } from './whole-backup.ts'
 import { exportBackup } from '../../sync/device/export.ts'
 import type { PartCount, PartsQuestion } from '../../sync/device/tab-parts.ts'
 import { rememberedJoin, remembersJoin } from '../../engine/disk/remembered-join.ts'
@@ -282,8 +282,9 @@ export function serviceOf(peer: Lifecycle) {
       const entry = refusedEntry(peer.outbox.entries, id)
       if (entry !== undefined) await peer.outbox.failed[decision](entry)
     },
-    async *export(_caller: Caller) {
+    async *export(_caller: Caller, allowsIncomplete = false) {
       const mustRun = peer.thisRun()
+      if (!allowsIncomplete) mustNotAwaitData(peer.run)
       for await (const chunk of exportBackup(
         peer.run,
         peer.cache,

@@ -5,6 +5,7 @@
  * sync* is complete once it has all of the group's data. If Ada imports Ben's backup, her device
  * must not conclude that its first sync is complete. So a backup says whether it is whole.
  */
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 import {
   mailboxCheckpointPrefix,
@@ -12,6 +13,20 @@ import {
 } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'
 import type { Run } from '../../engine/driver/run.ts'
+
+/**
+ * Throws if this device knows that its group has data which it lacks. A frozen device is exempt,
+ * since it exports only to move its own data to a new link.
+ */
+export function mustNotAwaitData({ options, protocol, isFrozen }: Run): void {
+  const { firstSync } = protocol.syncProgress
+  const mayBeFounder = firstSync === 'none' && !options.invited
+  if (!isFullyReplicated(options) || firstSync === 'complete' || mayBeFounder || isFrozen) return
+  throw new StoreError(
+    'ERR_BACKUP_INCOMPLETE',
+    "This device has not yet received all of its group's data, so no backup was made. Try again after its first sync."
+  )
+}
 
 export async function isBackupWhole(run: Run): Promise<boolean> {
   const { options, protocol, isFrozen } = run

@@ -8,15 +8,32 @@
  * writes which this value has superseded are deleted (`predecessors.ts`).
  */
 import { position } from '../../../dynamo/core/ring/position.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { withoutOverdue } from '../../../dynamo/core/versions/overdue.ts'
 import { tombstoneOfPredecessors } from '../../../dynamo/core/versions/predecessors.ts'
-import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { isDeleted, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import type { Grave } from '../../../dynamo/protocol/wire/messages.ts'
+import { confirmedInRun, plausibleStepMs } from '../../engine/driver/earlier-start.ts'
 import type { Run } from '../../engine/driver/run.ts'
 
 export interface ExpiredCopy {
   readonly kind: 'expired'
   readonly key: Uint8Array
   readonly record: StoredRecord
+}
+
+/**
+ * False if only a leap of this device's date makes the record look expired. Say that Ada's tickets
+ * are valid for a week, and her phone's date jumps a month ahead. Her backup must keep them, and the
+ * device that imports it judges by its own clock. The date is believed if the values were written
+ * lately, or if an earlier visit confirms it (`earlier-start.ts`).
+ */
+export async function isPlausiblyExpired(run: Run, record: StoredRecord): Promise<boolean> {
+  const nowMs = run.clock.wallMs()
+  const isRecent = record.siblings.every(
+    ({ wallTime }) => wallTimeMs(wallTime) >= nowMs - plausibleStepMs
+  )
+  return isRecent || isDeleted(withoutOverdue(record, await confirmedInRun(run, nowMs)))
 }
 
 /**

@@ -2,7 +2,7 @@
  * Lists the entries of a backup (`export.ts`) that come from a member's replica. An entry is marked
  * `unsent` if its record may exist only on this device.
  *
- * A device does not back up values that have expired. If all values of a key have, it lists an
+ * A device does not back up values that have plausibly expired. If all values of a key have, it lists an
  * `ExpiredCopy`. From that the export makes a grave, so that a restore does not bring back the
  * older values which the expired ones had replaced (`expired-copies.ts`).
  */
@@ -16,7 +16,7 @@ import {
 } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'
 import type { BackupEntry } from './backup-format.ts'
-import type { ExpiredCopy } from './expired-copies.ts'
+import { isPlausiblyExpired, type ExpiredCopy } from './expired-copies.ts'
 import { isHidden } from '../../engine/driver/hidden-values.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { mayBeUnsent } from '../local/unsent.ts'
@@ -52,7 +52,8 @@ async function* replicaEntries(
   row: Uint8Array
 ): AsyncGenerator<BackupEntry | ExpiredCopy, void, void> {
   const { record } = decodeRow(row)
-  if (isHidden(run, record)) return yield { kind: 'expired', key, record }
+  if (isHidden(run, record) && (await isPlausiblyExpired(run, record)))
+    return yield { kind: 'expired', key, record }
   if (yield* partsOf(run, key, record, mayBeUnsent(run, key) ? 'unsent' : 'replica')) return
   const [newer] = await run.storage.read([rowKey(key)])
   if (newer === undefined) return

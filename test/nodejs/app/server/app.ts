@@ -8,7 +8,7 @@ import { pageLogins } from '../../../../src/app/rendered/page-logins.ts'
 import { openSessionOn } from '../../../../src/app/session/session.ts'
 import type { Session } from '../../../../src/app/session/types.ts'
 import { openFiles } from '../../../../src/entry/nodejs-files.ts'
-import { counter, createPeer, startServer } from '../../../../src/entry/server.ts'
+import { counter, createPeer, isStoreError, startServer } from '../../../../src/entry/server.ts'
 import type { Peer, ServerOptions } from '../../../../src/entry/server.ts'
 import { until } from '../../../../src/store/support/live.ts'
 import { patienceMs } from '../../../setup/patience.ts'
@@ -34,7 +34,12 @@ export async function backEnd(options: Partial<ServerOptions<unknown>> = {}) {
     data,
     peer: { ...smallRing, logger, ...options.peer }
   })
-  onTestFinished(mesh.stop)
+  // A test may end while its bucket is away, or is removed already.
+  onTestFinished(() =>
+    mesh.stop().catch((error: unknown) => {
+      if (!isStoreError(error) || error.code !== 'ERR_BACKUP_INCOMPLETE') throw error
+    })
+  )
   return { mesh, data, warnings }
 }
 

@@ -18,10 +18,11 @@ import { promisify } from 'node:util'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { packTar, unpackTar } from 'modern-tar'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { folderStorage } from '../../../../src/app/files/server/folder-storage.ts'
 import { createKey } from '../../../../src/entry/server.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
 import { runProcess } from '../../../setup/processes/program-process.ts'
-import { runCommand } from '../../../setup/processes/test-terminal.ts'
+import { runCommand, withSecret } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, browserAt, countOf, countsOf, delivered, listening } from './app.ts'
 
 test('one command saves an app while users write, and one restores it from the file alone', async () => {
@@ -103,6 +104,8 @@ test('a database without a log takes every write during a backup, and is saved w
     }
   }, 2)
   const [file, again] = [join(folder, 'file'), join(folder, 'data')]
+  vi.stubEnv('DYNAMESH_BACKUP_SECRET', withSecret.DYNAMESH_BACKUP_SECRET)
+  onTestFinished(() => void vi.unstubAllEnvs())
   const saved = await runProcess(['backup', file, '--data', data]).finally(() =>
     clearInterval(ordering)
   )
@@ -218,7 +221,10 @@ test('uploads on another disk are saved without its lost+found, and missed if it
   await chmod(join(disk, 'lost+found'), 0)
   onTestFinished(() => chmod(join(disk, 'lost+found'), 0o700))
   const saved = await unpackTar(gunzipSync((await backUp()).stdout))
-  expect(saved.map(({ header }) => header.name).slice(2)).toEqual(['key', 'uploads/photo'])
+  expect(saved.map(({ header }) => header.name).slice(2)).toEqual([
+    'uploads/photo',
+    'server.manifest'
+  ])
 })
 
 test('an old backup is not dropped for servers that do not answer', async () => {
@@ -238,7 +244,9 @@ test('an old backup is not dropped for servers that do not answer', async () => 
 
 test('a backup of format 1 opens, and one of a later format is refused', async () => {
   const data = await temporaryFolder()
-  expect(await runCommand(['restore', fixture, '--data', data])).toMatchObject({ code: 0 })
+  expect(await runCommand(['restore', fixture, '--data', data], { environment: {} })).toMatchObject(
+    { code: 0 }
+  )
   const { mesh } = await backEnd({ data })
   expect(await countOf(mesh.peer)).toBe(7)
   expect((await mesh.files.list('photos')).files).toMatchObject([{ bytes: 7 }])
@@ -246,4 +254,66 @@ test('a backup of format 1 opens, and one of a later format is refused', async (
   await mesh.stop()
   await writeFile(join(data, 'app.json'), '{"format":2}')
   await expect(backEnd({ data })).rejects.toMatchObject({ code: 'ERR_STORE_VERSION' })
+})
+
+test('the key is saved encrypted, and comes back only with its secret', async () => {
+  const [{ data }, folder] = [await backEnd(), await temporaryFolder()]
+  const [file, again] = [join(folder, 'file'), join(folder, 'data')]
+  const key = await readFile(join(data, 'key'), 'utf8')
+  expect((await runCommand(['backup', file, '--data', data])).code).toBe(0)
+  expect(gunzipSync(await readFile(file)).includes(key.trim().slice(-20))).toBe(false)
+
+  const restore = ['restore', file, '--data', again]
+  for (const environment of [{}, { DYNAMESH_BACKUP_SECRET: 'another' }])
+    expect((await runCommand(restore, { environment })).stderr).toMatch(
+      /is encrypted.*--without key/
+    )
+  expect(await readdir(folder)).toEqual(['file'])
+  await runCommand(restore)
+  expect(await readFile(join(again, 'key'), 'utf8')).toBe(key)
+
+  await rm(again, { recursive: true })
+  await runCommand([...restore, '--without', 'key'], { environment: {} })
+  expect(await readdir(again)).toEqual(['app.json', 'server.backup'])
+})
+
+test('without a secret the key is left out, and the backup and its check fail', async () => {
+  const [{ mesh, data }, folder] = [await backEnd(), await temporaryFolder()]
+  const [file, again] = [join(folder, 'file'), join(folder, 'data')]
+  await addOne(mesh.peer)
+  const run = (...words: string[]) => runCommand(words, { environment: {} })
+  const failure = { code: 65, stderr: expect.stringContaining('set DYNAMESH_BACKUP_SECRET') }
+  expect(await run('backup', file, '--data', data)).toMatchObject(failure)
+  expect(await run('restore', file, '--check')).toMatchObject(failure)
+  expect((await run('backup', file, '--data', data, '--without', 'key')).code).toBe(0)
+
+  expect((await run('restore', file, '--data', again)).stderr).toContain('made without: key')
+  await expect(backEnd({ data: again })).rejects.toThrow(/key is missing/)
+  expect(await countOf((await backEnd({ data: again, startAnew: true })).mesh.peer)).toBe(1)
+})
+
+test('a backup fails for uploads outside the folder, and not for a storage within it', async () => {
+  const [inside, elsewhere] = [await temporaryFolder(), await temporaryFolder()]
+  await backEnd({ data: inside, files: { storage: folderStorage(join(inside, 'photos')) } })
+  expect((await runCommand(['backup', '-', '--data', inside])).code).toBe(0)
+  const { data } = await backEnd({ files: { storage: folderStorage(elsewhere) } })
+  const backUp = (part: string) => runCommand(['backup', '-', '--data', data, '--without', part])
+  expect(await backUp('key')).toMatchObject({
+    code: 65,
+    stderr: expect.stringMatching(/files\.storage/)
+  })
+  expect([(await backUp('uploads')).code, (await backUp('photos')).code]).toEqual([0, 64])
+})
+
+test('an archive of format 2 opens, and one of a later format is refused', async () => {
+  const [data, unpacked] = [await temporaryFolder(), await temporaryFolder()]
+  const second = join(import.meta.dirname, 'app-of-format-2.tar.gz')
+  expect(await runCommand(['restore', second, '--data', data])).toMatchObject({ code: 0 })
+  expect(await countOf((await backEnd({ data })).mesh.peer)).toBe(7)
+
+  await tar('-xzf', second, '-C', unpacked)
+  await writeFile(join(unpacked, 'server.manifest'), '{"format":3}')
+  const file = join(await temporaryFolder(), 'file')
+  await tar('-cf', file, '-C', unpacked, '.')
+  expect((await runCommand(['restore', file, '--check'])).stderr).toContain('ERR_STORE_VERSION')
 })

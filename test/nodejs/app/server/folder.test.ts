@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs'
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { folderStorage } from '../../../../src/app/files/server/folder-storage.ts'
 import { authorityOf, createKey, createPeer, issueTicket } from '../../../../src/entry/server.ts'
 import { ringTools } from '../../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../../src/platforms/nodejs/control/server.ts'
@@ -103,7 +104,7 @@ test('a missing key, another key and a missing store are refused, and nothing is
 
 test('a given key starts no empty folder, unless the app is said to be new', async () => {
   const [data, key] = [await temporaryFolder(), createKey()]
-  expect((await errorOf(() => backEnd({ data, key }))).message).toMatch(/DYNAMESH_START_ANEW=1/)
+  expect((await errorOf(() => backEnd({ data, key }))).message).toMatch(/DYNAMESH_START_ANEW=20/)
   await (await backEnd({ data, key, startAnew: true })).mesh.stop()
   await backEnd({ data, key })
   expect(await readdir(data)).not.toContain('key')
@@ -254,4 +255,32 @@ test('a folder that goes while the app runs stops it, and no empty store takes i
     503
   )
   expect(await readdir(data)).toEqual([])
+})
+
+test('in production, a DYNAMESH_START_ANEW that was left set starts no empty folder', async () => {
+  const [data, key] = [await temporaryFolder(), createKey()]
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('NODE_ENV', 'production')
+  for (const leftover of ['1', '2026-01-01']) {
+    vi.stubEnv('DYNAMESH_START_ANEW', leftover)
+    await expect(backEnd({ data, key })).rejects.toThrow(/has no store/)
+  }
+  const { message } = await errorOf(() => backEnd({ data, key }))
+  vi.stubEnv('DYNAMESH_START_ANEW', /ANEW=([\d-]+)/.exec(message)?.[1])
+  await backEnd({ data, key })
+})
+
+test('a start is refused if it would look for the uploads where they are not', async () => {
+  const { mesh, data } = await backEnd()
+  await mesh.stop()
+  await mkdir(join(data, 'uploads/ada'), { recursive: true })
+  await writeFile(join(data, 'uploads/ada/photo'), 'photo')
+  const elsewhere = join(await temporaryFolder(), 'uploads')
+  const files = { storage: folderStorage(elsewhere) }
+  await expect(backEnd({ data, files })).rejects.toThrow(/files\.storage would hide/)
+  await rename(join(data, 'uploads'), elsewhere)
+  await (await backEnd({ data, files })).mesh.stop()
+  await expect(backEnd({ data })).rejects.toThrow(/no longer set/)
+  await rename(elsewhere, join(data, 'uploads'))
+  await backEnd({ data })
 })

@@ -1,5 +1,6 @@
 /** What the machines and hosts of real apps do differently. */
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   chownSync,
   cpSync,
@@ -87,14 +88,19 @@ test('a backup leaves out earlier backups, unfinished files and dead links, and 
   cpSync(file, join(data, 'backups/1'))
   writeFileSync(join(data, 'report.partial'), 'half')
   symlinkSync(join(data, 'unmounted'), join(data, 'scans'))
-  const { stderr } = await runCommand(['backup', file, '--data', data])
+  const { code, stderr } = await runCommand(['backup', file, '--data', data])
+  expect([code, stderr]).toEqual([65, expect.stringMatching(/"scans" lead nowhere/)])
   expect(stderr.match(/(?<=")\S+(?=" is not saved)/g)).toEqual([
     'backups/1',
     'report.partial',
     'scans'
   ])
   const saved = await unpackTar(gunzipSync(readFileSync(file)))
-  expect(saved.map(({ header }) => header.name)).toEqual(['app.json', 'server.backup', 'key'])
+  expect(saved.map(({ header }) => header.name)).toEqual([
+    'app.json',
+    'server.backup',
+    'server.manifest'
+  ])
 })
 
 test('status warns of a full disk', async () => {
@@ -143,3 +149,52 @@ test.for(['tar', 'bsdtar'])(
     ).toEqual(['dist', 'dist/data', 'dist/data/cities.json'])
   }
 )
+
+test('in production, a container without a volume needs a backup or a consent', async () => {
+  vi.stubEnv('NODE_ENV', 'production')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const laptop = await backEnd()
+  const overlay = Object.assign(await promises.statfs(laptop.data), { type: 0x79_4c_76_30 })
+  const statfs = vi.spyOn(promises, 'statfs').mockResolvedValue(overlay)
+  syncBuiltinESMExports()
+  onTestFinished(() => (statfs.mockRestore(), syncBuiltinESMExports()))
+
+  const [data, environment] = [await temporaryFolder(), { NODE_ENV: 'production' }]
+  await expect(backEnd({ data })).rejects.toThrow(/on no volume/)
+  const words = 'start --cluster shop --port 0 --ws-port 0 --data'.split(' ')
+  expect((await runCommand([...words, data], { environment })).stderr).toMatch(/on no volume/)
+  await backEnd({
+    backup: { to: await temporaryFolder(), secret: 'a secret that is only for tests' }
+  })
+  vi.stubEnv('DYNAMESH_START_ANEW', new Date().toISOString().slice(0, 10))
+  await backEnd({ data })
+})
+
+test.each([
+  [
+    'without a listener of the app, SIGTERM stops the server first',
+    '',
+    'stopped',
+    [null, 'SIGTERM']
+  ],
+  [
+    "the app's own listener decides what SIGTERM does",
+    "process.once('SIGTERM', () => setImmediate(async () => { console.log((await mesh.handle(new Request('http://a/mesh/health'))).status); process.exit(3) }))",
+    '200',
+    [3, null]
+  ]
+])('%s', async (_, listener, printed, ending) => {
+  const program = `import { startServer } from './src/entry/server.ts'
+    ${listener}
+    const mesh = await startServer({ cluster: 'shop', data: process.argv[1], login() {}, peer: { partitions: 64 } })
+    mesh.peer.stopped().subscribe(reason => reason && console.log('stopped'))
+    process.kill(process.pid, 'SIGTERM')`
+  const words = ['--input-type=module', '-e', program, await temporaryFolder()]
+  const child = spawn(process.execPath, words, {
+    cwd: projectFolder,
+    stdio: ['ignore', 'pipe', 'ignore']
+  })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const [output, ended] = await Promise.all([child.stdout.toArray(), once(child, 'exit')])
+  expect([output.join('').trim(), ended]).toEqual([printed, ending])
+})

@@ -147,7 +147,7 @@ test("the backups of a ring's servers keep the conflicts", async () => {
   await editApart(expenses, 'paint', { euros: 8 }, { euros: 88 })
   for (const [at, server] of old.servers.entries()) {
     const file = join(old.folder, `${at}.backup`)
-    await server.ok('backup', file)
+    await server.ok('backup', file, '--without', 'partitions')
     await fresh.servers[at]?.ok('restore', file)
   }
   const { conflicts } = await expenses.get('paint')

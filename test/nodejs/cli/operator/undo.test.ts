@@ -2,6 +2,7 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { decisionKey, pausedBy, pauseKey } from '../../../../src/app/keys/action-keys.ts'
 import { Doc } from 'yjs'
 import type { FileReference } from '../../../../src/entry/nodejs-files.ts'
 import { deleteDoc, syncDoc } from '../../../../src/entry/yjs.ts'
@@ -148,12 +149,20 @@ test('in a ring, the backup of one server deletes nothing that the other has', a
   const groups = servers.map(({ peerId }) => names.find(name => ownerOf(name) === peerId) ?? '')
   const lists = groups.map(group => expensesOf(peer).in(group))
   for (const list of lists) for (const id of ['a', 'b']) await list.put(id, paint)
-  for (const [index, server] of servers.entries()) await server.ok('backup', `${index}`)
+  for (const [index, server] of servers.entries())
+    await server.ok('backup', `${index}`, '--without', 'partitions')
+  expect(await servers[0]?.run(['backup', '0'])).toMatchObject({
+    code: 65,
+    stderr: expect.stringMatching(/of \d+ partitions: back up every server/)
+  })
   for (const list of lists) await list.delete('a')
   const keys = () => Promise.all(lists.map(list => list.keys()))
 
-  expect(await servers[0]?.ok('restore', '0')).toMatchObject({ keptOut: 1 })
-  expect((await servers[0]?.run(['restore', '1']))?.stderr).toMatch(/kept out 1 value.*undo 1 /)
+  expect(await servers[0]?.ok('restore', '0', '--without', 'deleted')).toMatchObject({ keptOut: 1 })
+  expect(await servers[0]?.run(['restore', '1'])).toMatchObject({
+    code: 65,
+    stderr: expect.stringMatching(/kept out 1 value.*undo 1 /)
+  })
   expect((await run(['undo', '0', '--list', `expenses:${groups[1]}`, '--yes'])).code).toBe(1)
   await servers[1]?.ok('undo', '0', '--collection', 'expenses', '--yes')
   expect(await keys()).toEqual([['a', 'b'], ['b']])
@@ -167,7 +176,7 @@ test('a backup that is cut short, or of another cluster, changes nothing', async
   await ok('backup', 'night')
   await expensesOf(peer).delete('paint')
   await writeFile(join(folder, 'cut'), (await readFile(join(folder, 'night'))).subarray(0, -4))
-  await servers[0]?.ok('backup', join(folder, 'other'))
+  await servers[0]?.ok('backup', join(folder, 'other'), '--without', 'partitions')
   for (const [file, code] of [
     ['cut', 'ERR_BACKUP_CORRUPT'],
     ['other', 'ERR_STORE_CLUSTER'],
@@ -175,4 +184,14 @@ test('a backup that is cut short, or of another cluster, changes nothing', async
   ] as const)
     expect((await run(['undo', file, '--list', 'expenses', '--yes'])).stderr).toContain(code)
   expect(await expensesOf(peer).keys()).toEqual([])
+})
+
+test('in a ring, the restore of one share keeps the actions paused for the next', async () => {
+  const { peer, servers } = await ring()
+  const key = decisionKey('ada:phone:1')
+  await peer.put(key, null, 'done')
+  const owner = servers.find(({ peerId }) => peer.place(key).owners.includes(peerId))
+  await owner?.ok('backup', 'share', '--without', 'partitions')
+  expect((await owner?.run(['restore', 'share']))?.stderr).toContain('dynamesh actions resume')
+  expect((await peer.get(pauseKey)).texts).toEqual([pausedBy.operator])
 })

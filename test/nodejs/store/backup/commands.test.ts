@@ -1,16 +1,20 @@
 /** `undo`, `restore` and `start` with a continuous backup. */
+import { once } from 'node:events'
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { betterAuth } from 'better-auth'
 import { expect, onTestFinished, test } from 'vitest'
 import { timeIn } from '../../../../src/cli/recovery/stream/time.ts'
 import { dynameshAdapter, type AccountsServer } from '../../../../src/entry/better-auth.ts'
-import { json } from '../../../../src/entry/server.ts'
+import { createPeer, json } from '../../../../src/entry/server.ts'
 import { cookiesOf, password, quickOptions } from '../../../setup/app/accounts.ts'
+import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { until } from '../../../setup/until.ts'
 import { addOne, browserAt, countOf, delivered, listening } from '../../app/server/app.ts'
-import { inFolder, newFolder } from './machines.ts'
+import { inFolder, newFolder, refusing, secret } from './machines.ts'
 
 /** Proves the backup of the running app, and gives its last moment. */
 async function checked(data: string): Promise<string> {
@@ -214,4 +218,58 @@ test('--at takes the times that people write, and guesses at no other', () => {
     '2027-03-05T13:00Z'
   ])
     expect(() => timeIn(text, nowMs)).toThrow('--at')
+})
+
+test('dynamesh start opens no port before its restore has ended, also after a failed one', async () => {
+  const [serve, data, port] = [smallS3(), await newFolder(), await listening()]
+  await once(port.server.close(), 'close')
+  const isOpen = () =>
+    once(connect(port.port, '127.0.0.1').end(), 'connect').then(
+      () => true,
+      () => false
+    )
+  const wasOpen: boolean[] = []
+  let isBroken = false
+  const { url } = await listening(
+    createServer((request, answer) => {
+      const readsData = request.method === 'GET' && request.url?.includes('/blocks-') === true
+      if (!readsData) return serve(request, answer)
+      const respond = isBroken ? refusing(404, 'NoSuchKey') : serve
+      void isOpen().then(isNow => (wasOpen.push(isNow), respond(request, answer)))
+    })
+  )
+  const environment = {
+    DYNAMESH_BACKUP: `${url}/files/ring`,
+    DYNAMESH_BACKUP_SECRET: secret,
+    AWS_ACCESS_KEY_ID: 'id',
+    AWS_SECRET_ACCESS_KEY: 'key'
+  }
+  const words = `start --cluster ring --port ${port.port} --ws-port 0 --partitions 64 --json --data`
+  async function start(folder: string) {
+    const over = new AbortController()
+    const onPrint = (text: string) => void (text.includes('"ready"') && over.abort())
+    return runCommand([...words.split(' '), folder], {
+      environment,
+      interrupted: over.signal,
+      onPrint
+    })
+  }
+  const first = await newFolder()
+  const peer = await createPeer({ cluster: 'ring', storage: first, partitions: 64, listen: [] })
+  await peer.put('settings', null, 'of Ada')
+  await peer.stop()
+  expect((await start(first)).code).toBe(0)
+
+  isBroken = true
+  expect((await start(data)).stderr).toContain('ERR_BACKUP_CORRUPT')
+  isBroken = false
+  expect((await start(data)).code).toBe(0)
+  expect(new Set(wasOpen)).toEqual(new Set([false]))
+  await using restored = await createPeer({
+    cluster: 'ring',
+    storage: data,
+    partitions: 64,
+    listen: []
+  })
+  expect((await restored.get('settings')).texts).toEqual(['of Ada'])
 })

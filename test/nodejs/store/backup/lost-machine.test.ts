@@ -105,7 +105,7 @@ test('commits that are only on the disk are sent after a start, also one without
   const first = await machine()
   first.way.fault = unreachable
   await addOne(first.mesh.peer)
-  await first.mesh.stop()
+  await expect(first.mesh.stop()).rejects.toMatchObject({ code: 'ERR_BACKUP_INCOMPLETE' })
   await expect(machine({}, unreachable)).rejects.toThrow(/cannot be reached/)
   const again = await machine({ data: first.data }, unreachable)
   await addOne(again.mesh.peer)

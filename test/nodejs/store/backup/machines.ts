@@ -29,7 +29,10 @@ export function inBucket() {
     const credentials = { accessKeyId: 'id', secretAccessKey: 'key' }
     const backup = { ...quick, to: `${url}/files/app`, credentials, ...options.backup }
     const app = await started({ ...options, backup })
-    const lose = (): Promise<void> => ((way.fault = unreachable), app.mesh.stop())
+    const lose = (): Promise<void> => {
+      way.fault = unreachable
+      return app.mesh.stop().catch(() => undefined)
+    }
     return { ...app, way, lose }
   }
   return { bucket, machine }

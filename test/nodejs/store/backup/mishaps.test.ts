@@ -1,8 +1,10 @@
 /** What operators and providers do to the backup of a real app. */
-import { cp, mkdir, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { folderStorage } from '../../../../src/app/files/server/folder-storage.ts'
+import { pausedBy, pauseKey } from '../../../../src/app/keys/action-keys.ts'
 import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, countOf, listening } from '../../app/server/app.ts'
@@ -123,16 +125,20 @@ test.for(['moment', 'file'])(
   }
 )
 
-test('a run without the backup warns, and so does a restore of its time', async () => {
+test('a run without the backup warns, and no undo goes back into its time', async () => {
   const { machine } = await inFolder()
   const { mesh, data } = await machine()
+  await addOne(mesh.peer, 'monday')
   await mesh.stop()
   const [without, at] = [await backEnd({ data }), new Date().toISOString()]
   expect(without.warnings.join()).toMatch(/now runs without it/)
+  await addOne(without.mesh.peer, 'tuesday')
   await without.mesh.stop()
-  await machine({ data })
+  const { peer } = (await machine({ data })).mesh
   const { stderr } = await runCommand(['restore', '--check', '--at', at, '--data', data])
   expect(stderr).toMatch(/has no moment between/)
+  const undo = await runCommand(['undo', '--at', at, '--list', 'counts', '--yes', '--data', data])
+  expect([undo.code, await countOf(peer, 'tuesday')]).toEqual([74, 1])
 })
 
 test.for(['folder', 'bucket'])(
@@ -149,3 +155,23 @@ test.for(['folder', 'bucket'])(
     await expect(machine({ backup: { to: root } })).rejects.toThrow(`has one in ${to}.`)
   }
 )
+
+test('a restored copy that starts without its backup is paused', async () => {
+  const { machine, environment } = await inFolder()
+  await (await machine()).mesh.stop()
+  const data = await newFolder()
+  await runCommand(['restore', '--at', 'now', '--data', data], { environment })
+  const { mesh, warnings } = await backEnd({ data })
+  expect(warnings.join()).toContain('dynamesh actions resume')
+  expect((await mesh.peer.get(pauseKey)).texts).toEqual([pausedBy.operator])
+})
+
+test('a check fails for uploads that are elsewhere, and a stop for a link that leads nowhere', async () => {
+  const { machine } = await inFolder()
+  const { mesh, data } = await machine({ files: { storage: folderStorage(await newFolder()) } })
+  const check = ['restore', '--check', '--data', data]
+  expect((await runCommand(check)).code).toBe(65)
+  expect((await runCommand([...check, '--without', 'uploads'])).code).toBe(0)
+  await symlink(await newFolder(), join(data, 'scans'))
+  await expect(mesh.stop()).rejects.toThrow(/scans leads nowhere/)
+})

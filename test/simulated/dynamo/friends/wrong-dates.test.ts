@@ -76,12 +76,29 @@ test('a browser that has met nobody deletes what two of its visits find expired'
   expect(deletedAt(ada)).toEqual(keys)
 })
 
+test('a backup keeps the values that only a leap of the date makes look expired', async () => {
+  const { group, cluster, ben } = await withVouchers()
+  cluster.peer(ben).clock.wallSkewMs = 30 * dayMs
+  const backup = await group.visit([ben], backupOf)
+  const laptop = group.invite()
+  await group.visit([laptop], peer => peer.import(backup, { stale: 'merge' }))
+  expect(await group.visit([laptop], countShown)).toBe(keys.length)
+})
+
+/** A date is believed once two visits have had it, more than ten minutes apart. */
+async function withWrongDate({ group, cluster }: ReturnType<typeof threeFriends>, friend: PeerId) {
+  cluster.peer(friend).clock.wallSkewMs = 365 * dayMs
+  await group.visit([friend], countShown, 10_000)
+  await cluster.run(dayMs / 24)
+}
+
 test('hidden values are not listed or exported, and that backup deletes nothing', async () => {
-  const { group, cluster, ada, ben } = await withVouchers()
-  cluster.peer(ben).clock.wallSkewMs = 365 * dayMs
+  const friends = await withVouchers()
+  const { group, ada, ben } = friends
+  await withWrongDate(friends, ben)
+  const backup = await group.visit([ben], backupOf)
   const listed = await group.visit([ben], peer => collected(peer.keys()))
   expect(listed.map(({ deleted }) => deleted)).toEqual(keys.map(() => true))
-  const backup = await group.visit([ben], backupOf)
   expect(backup.includes('valid')).toBe(false)
   await group.visit([ada], peer => peer.import(backup, { stale: 'restore' }))
   expect(await group.visit([ada], countShown)).toBe(keys.length)
@@ -109,13 +126,14 @@ test('a backup without an expired value still replaces what that value had repla
 })
 
 test('a backup made with a wrong date counts what it leaves out, and deletes no replacement', async () => {
-  const { group, cluster, ada, ben, cy } = threeFriends()
+  const friends = threeFriends()
+  const { group, cluster, ada, ben, cy } = friends
   await group.visit([ada, ben, cy], peer => peer.put('door', null, '1234'))
   const expiresAt = cluster.peer(ada).clock.wallMs() + 10 * dayMs
   await group.visit([ada, ben], async peer =>
     peer.put('door', (await peer.get('door')).context, 'guest 5678', { expiresAt })
   )
-  cluster.peer(ben).clock.wallSkewMs = 365 * dayMs
+  await withWrongDate(friends, ben)
   let expired: number | undefined
   const backup = await group.visit([ben], peer => {
     peer.addEventListener('backup:progress', ({ detail }) => (expired = detail.expired))
@@ -129,14 +147,15 @@ test('a backup made with a wrong date counts what it leaves out, and deletes no 
 })
 
 test('a backup made with a wrong date hides no valid value under last-write-wins', async () => {
-  const { group, cluster, ada, ben, cy } = threeFriends()
+  const friends = threeFriends()
+  const { group, cluster, ada, ben, cy } = friends
   const codesOf = (peer: Peer) =>
     peer.collection('codes', { codec: json<string>(), merge: 'last-write-wins' })
   const write = (code: string, expiresAt?: number) => (peer: Peer) =>
     Promise.all(keys.map(key => codesOf(peer).update(key, () => code, { expiresAt })))
   await group.visit([ada, ben, cy], write('1234'))
   await group.visit([ada, ben], write('5678', cluster.peer(ada).clock.wallMs() + 10 * dayMs))
-  cluster.peer(ben).clock.wallSkewMs = 365 * dayMs
+  await withWrongDate(friends, ben)
   const backup = await group.visit([ben], backupOf)
   await group.visit([cy], peer => peer.import(backup, { stale: 'merge' }))
   await group.meet(ada, cy)

@@ -1,5 +1,6 @@
 /** Who is told that she has the whole list, after a relay has lost its disk. */
 import { expect, test } from 'vitest'
+import { collected } from '../../../setup/collected.ts'
 import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add, ids, state } from './calls.ts'
 
@@ -35,4 +36,14 @@ test('a device that has imported a backup is complete, and so is whoever syncs w
   await group.visit([newPhone], peer => peer.import(file))
   for (const friend of [ben, newPhone])
     expect(await group.visit([friend], state)).toMatchObject({ firstSync: 'complete' })
+})
+
+test('a newcomer who has met nobody gets a backup only if she allows an incomplete one', async () => {
+  const { group, options, invite } = mailboxGroup()
+  await group.visit([invite({ ...options, invited: true })], async peer => {
+    await expect(collected(peer.export())).rejects.toMatchObject({
+      code: 'ERR_BACKUP_INCOMPLETE'
+    })
+    expect(await collected(peer.export({ allowIncomplete: true }))).not.toEqual([])
+  })
 })
