@@ -15,17 +15,14 @@
  * (`checkpoint.ts`).
  */
 import { compareBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { isDeleted } from '../../../dynamo/core/versions/record.ts'
 import type { Entry } from '../format/entry.ts'
 import { segmentBytesTarget } from './compaction.ts'
 import type { Contents } from './contents.ts'
 import { conflictError, type Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
-
-export interface PendingEntry extends EntryRef {
-  readonly bytes: number
-  readonly isDelete: boolean
-}
+import { inUploadOrder, putsHeldFromMs, type PendingEntry } from './upload-order.ts'
 
 /**
  * Up to this many of the latest changes are uploaded first, so that a user's edit overtakes a
@@ -39,10 +36,8 @@ export class Differences {
   readonly #exchange: Pick<Exchange, 'local' | 'known'>
   readonly #dirty = new Map<string, EntryRef>()
   /**
-   * The queues of pending entries, in the order of their upload. A new edit must not wait until a
-   * new mailbox is filled, and a photo must not hold up a small edit. Deletes go last, because an
-   * app moves an item by a put of one key and a delete of another. If an upload were cut short
-   * after the delete alone, the other members would lose the item.
+   * The queues of pending entries, from which `upload-order.ts` takes them. `recent` is apart, so
+   * that a new edit need not wait until a new mailbox is filled.
    */
   readonly #pending = {
     recent: new Map<string, PendingEntry>(),
@@ -79,14 +74,13 @@ export class Differences {
     return Object.values(this.#pending).reduce((count, { size }) => count + size, 0)
   }
 
-  *pending(): Generator<PendingEntry> {
-    const { recent, small, large, deletes } = this.#pending
-    yield* recent.values()
-    yield* small.values()
-    // If the relay refuses an entry for lack of space, the upload ends there. So the largest
-    // values, which are least likely to fit, come last.
-    yield* [...large.values()].sort((a, b) => a.bytes - b.bytes)
-    yield* deletes.values()
+  pending(): Generator<PendingEntry> {
+    return inUploadOrder(this.#pending)
+  }
+
+  /** A put that was made after this time waits for the large values (`upload-order.ts`). */
+  get putsHeldFromMs(): number {
+    return putsHeldFromMs(this.#pending)
   }
 
   /** Returns the entries from the cache, or `undefined` if one is missing or may be outdated. */
@@ -179,7 +173,16 @@ export class Differences {
     const bytes = entry.encoded.length
     const isDelete = isDeleted(entry.record)
     const queue = isDelete ? 'deletes' : queueOfValue(bytes, isRecent)
-    this.#pending[queue].set(place, { place, key: entry.key, bytes, isDelete })
+    const writtenAtMs = wallTimeMs(Math.max(0, ...entry.record.siblings.map(each => each.wallTime)))
+    const replacedBytes = contents.live.get(place)?.bytes
+    this.#pending[queue].set(place, {
+      place,
+      key: entry.key,
+      bytes,
+      isDelete,
+      writtenAtMs,
+      replacedBytes
+    })
     this.#cachedBytes += bytes
     if (this.#cachedBytes <= segmentBytesTarget) this.#cached.set(place, entry)
   }

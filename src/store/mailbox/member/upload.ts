@@ -4,11 +4,11 @@
  * A *mailbox* is the log of a group's data at a relay. It consists of immutable *segments*, which
  * hold *entries*, one for each key. When a key changes in this device's replica or in the mailbox,
  * its entry becomes *dirty*. `differences.ts` later compares the two sides, and queues the entry as
- * *pending* if they differ. This file uploads only that queue, in which the deletes come last.
+ * *pending* if they differ. This file uploads only that queue (`upload-order.ts`).
  *
  * That order matters, because an app *moves* an item by a put of one key and a delete of another.
  * If Ada's delete reached the mailbox without her put, Ben would lose the item. So a delete waits
- * for the puts before it. Only when the mailbox is full may a delete get ahead, in order to make
+ * for each put that may be its move. Only when the mailbox is full may a delete get ahead, in order to make
  * space (see `#freeSpace`).
  *
  * A *place* identifies an entry by its ring position. A segment's entry is *live* until a later
@@ -131,8 +131,10 @@ export class Upload {
   #overtakingPuts(): readonly EntryRef[] {
     const { overtaking } = this.#preemption
     if (overtaking.size === 0) return []
+    const { putsHeldFromMs } = this.#differences
     const puts = [...this.#differences.pending()].filter(
-      ({ place, isDelete }) => overtaking.has(place) && !isDelete
+      ({ place, isDelete, writtenAtMs }) =>
+        overtaking.has(place) && !isDelete && writtenAtMs <= putsHeldFromMs
     )
     if (puts.length === 0) overtaking.clear()
     return puts

@@ -32,7 +32,7 @@ test('a value that has no room does not hold up a smaller photo', async () => {
   expect(await group.visit([ben], ids)).toEqual(['photo'])
 })
 
-test('a value that has no room holds up deletes, and not compaction', async () => {
+test('a value that has no room holds up neither other deletes nor compaction', async () => {
   const { group, cluster, relay, ada, ben } = await withRefusedFilm()
   const all = numbered('item', 22)
   await group.visit([ada], add(['a']))
@@ -43,6 +43,24 @@ test('a value that has no room holds up deletes, and not compaction', async () =
     await cluster.run(1000)
   }
   cluster.crash(ada)
-  expect(await group.visit([ben], ids)).toEqual(['a', ...all])
+  expect(await group.visit([ben], ids)).toEqual(all)
   expect(relay.requests.get('read')).toBeLessThanOrEqual(17)
+})
+
+test('a delete waits for a refused value that can be its move, and later puts wait with it', async () => {
+  const { group, relay, ada, ben } = mailboxGroup()
+  relay.limits = { mailboxBytesMax: 100_000 }
+  relay.restart()
+  await group.visit([ada], add(['draft', 'mistyped']))
+  await group.visit([ada], async peer => {
+    await add(['draft with a film'], 120_000)(peer)
+    await remove(['draft'])(peer)
+  })
+  await group.visit([ada], remove(['mistyped']))
+  await group.visit([ada], add(['corrected']))
+  expect(await group.visit([ben], ids)).toEqual(['draft', 'mistyped'])
+  relay.limits = {}
+  relay.restart()
+  await group.meet(ada)
+  expect(await group.visit([ben], ids)).toEqual(['corrected', 'draft with a film'])
 })
