@@ -59,7 +59,7 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
   ): StoreError {
     return new StoreError('ERR_MAILBOX', `The relay ${relay} ${problem}`, {
       cause,
-      details: { isUnreachable }
+      details: { isUnreachable, keepsNoMailboxes: problem === problems.noMailboxes }
     })
   }
 

@@ -72,8 +72,9 @@ const configFlags: Flags = {
   },
   mailbox: {
     kind: 'switch',
-    help: "Also sync with the group's encrypted mailbox at each relay, as pages with the option mailbox do. Needs an invite, or --relay and --replicas all."
+    help: "Also sync with the group's encrypted mailbox at each relay, as pages do. An invite turns this on. Otherwise it needs --relay and --replicas all."
   },
+  'no-mailbox': { kind: 'switch', help: "Do not use the mailboxes of an invite's relays." },
   files: {
     kind: 'switch',
     help: 'Also keep all files of the group, and put back those that a relay loses. Needs what --mailbox needs, and turns that on. It keeps at most 64 GiB, and deletes a file that the members have not needed for 30 days.'
@@ -425,6 +426,14 @@ function printsProgress(invocation: Invocation): boolean {
   return !invocation.switch('json') && !invocation.switch('quiet')
 }
 
+/** `undefined` leaves the choice to the peer, for which an invite implies a mailbox. */
+function mailboxOption(invocation: Invocation): boolean | undefined {
+  const isAsked = invocation.switch('mailbox') || invocation.switch('files')
+  if (!invocation.switch('no-mailbox')) return isAsked || undefined
+  if (isAsked) throw usageError('--no-mailbox contradicts --mailbox and --files. Take one away.')
+  return false
+}
+
 async function peerOptions(
   invocation: Invocation,
   terminal: Terminal,
@@ -441,7 +450,7 @@ async function peerOptions(
     storage: data,
     listen: await checkedListenAddresses(invocation, terminal),
     join: invocation.list('join'),
-    mailbox: invocation.switch('mailbox') || invocation.switch('files'),
+    mailbox: mailboxOption(invocation),
     lan: invocation.switch('lan'),
     announce: invocation.list('announce'),
     proxies: invocation.list('proxy'),

@@ -147,9 +147,9 @@ export interface ErrorTable {
    */
   ERR_READ_QUORUM: 'QuorumError'
   /**
-   * The owners of the key or list cannot be reached, and this device keeps no copy of it. So nobody
-   * here can tell whether it has a value. For `keys()` and `clear()`, the device has only a part of
-   * the list.
+   * The owners of the key or list cannot be reached, or the group's data has not reached a newcomer
+   * yet. This device keeps no copy, so nobody here can tell whether there is a value. For `keys()`
+   * and `clear()`, the device has only a part of the list.
    * @remedy Show that it is loading, and try again, or `watch` it. To write meanwhile, use a `put`
    * without a context.
    */

@@ -168,7 +168,7 @@ export class RunningFiles {
   async #openAndSweep(): Promise<void> {
     const { peer } = this.#dependencies
     const sweeper = this.#sweeper
-    await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, this.#closed.signal)
+    await until(peer.group(), ({ isKnown }) => isKnown, this.#closed.signal)
     if (this.#closed.signal.aborted) return
     this.#open().catch((error: unknown) => this.#warn('the files cannot be opened', error))
     // The callback says whether an upload is refused. The sweeper then runs sooner after a change,

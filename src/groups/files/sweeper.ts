@@ -136,7 +136,7 @@ export class Sweeper {
    */
   async run(hasRefusedFiles: () => boolean): Promise<void> {
     const { peer, closed } = this.#dependencies
-    const group = peer.group({ progress: true })
+    const group = peer.group()
     peer.addEventListener('key:changed', () => (this.#hasChanged = true), { signal: closed })
     // A relay that was away may have come back empty.
     const stop = group.subscribe(({ mailbox }) => {
@@ -172,7 +172,7 @@ export class Sweeper {
   sweep(signal: AbortSignal): Promise<string | undefined> {
     return this.#mutex.run(async () => {
       const { peer, warn } = this.#dependencies
-      if (!signal.aborted && hasAllEntries(peer.group({ progress: true }).snapshot())) {
+      if (!signal.aborted && hasAllEntries(peer.group().snapshot())) {
         this.#hasChanged = false
         await this.#sweep(false, signal).catch((error: unknown) => {
           this.#hasChanged = true
@@ -190,7 +190,7 @@ export class Sweeper {
   freeUnneeded(): Promise<void> {
     return this.#mutex.run(async () => {
       const { peer, closed } = this.#dependencies
-      if (hasAllEntries(peer.group({ progress: true }).snapshot())) return this.#sweep(true, closed)
+      if (hasAllEntries(peer.group().snapshot())) return this.#sweep(true, closed)
       throw new StoreError(
         'ERR_NETWORK',
         "This device has not fetched the group's mailbox. Try again when it is up to date."

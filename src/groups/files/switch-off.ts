@@ -39,7 +39,7 @@ export function missingEntries(peer: Peer, old: string): readonly MissingPart[] 
     return [{ kind: 'entries', message: `The old relay may have further entries. ${why}` }]
   }
   const others = mailboxes.filter(({ url }) => !isSameRelay(url, old))
-  const { firstSync } = peer.group({ progress: true }).snapshot()
+  const { firstSync } = peer.group().snapshot()
   if (firstSync === 'complete' && others.some(({ state }) => state === 'synced')) return []
   const reason =
     others.length === 0

@@ -71,11 +71,7 @@ export async function awaitCardSent(
   const stopped = new AbortController()
   const unsubscribe = peer.stopped().subscribe(reason => reason && stopped.abort())
   let isSent = false
-  await until(
-    peer.group({ progress: true }),
-    ({ isInMailbox }) => (isSent ||= isInMailbox === true),
-    stopped.signal
-  )
+  await until(peer.group(), ({ isInMailbox }) => (isSent ||= isInMailbox === true), stopped.signal)
   unsubscribe()
   if (isSent) await markSent(host, group)
 }

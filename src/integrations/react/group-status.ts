@@ -47,7 +47,7 @@ export interface StatusFacts {
     Group,
     'isJoining' | 'isRemoved' | 'isReadOnly' | 'hasUnsentEdits' | 'hasOnlySetAsideEdits'
   >
-  /** The snapshot of `peer.group({ progress: true })`. */
+  /** The snapshot of `peer.group()`. */
   readonly state: GroupState
   /** True while an edit is not on the disk yet. */
   readonly isSaving: boolean

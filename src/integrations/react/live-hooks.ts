@@ -181,22 +181,20 @@ export function useRefused(peer: Peer | undefined): RefusedWrites {
 const noGroup: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
 
 /**
- * Which other members are online, and whether any of them has stored this device's edits. With
- * `progress: true`, also whether the group's data has arrived, and when this device last synced.
+ * Which other members are online, and whether any of them has stored this device's edits. Also
+ * whether the group's data has arrived, and when this device last synced.
  *
- * @example const { firstSync, syncedAt } = useGroup(peer, { progress: true })
- */
-export function useGroup(peer: Peer | undefined, options: GroupOptions | undefined): GroupState
-/**
- * The same without the progress.
- *
- * @example const { online, isShared } = useGroup(peer)
+ * @example const { online, isShared, firstSync } = useGroup(peer)
  */
 export function useGroup(peer: Peer | undefined): GroupState
-export function useGroup(peer: Peer | undefined, options?: GroupOptions): GroupState {
-  // In `peers.map(useGroup)`, `options` is the array's index. So only its field `progress` is
-  // passed on, and not the value itself.
-  return useLive(peer?.group({ progress: options?.progress }), noGroup)
+/**
+ * The same, because the option has no effect.
+ *
+ * @example const { online } = useGroup(peer, {})
+ */
+export function useGroup(peer: Peer | undefined, options: GroupOptions | undefined): GroupState
+export function useGroup(peer: Peer | undefined): GroupState {
+  return useLive(peer?.group(), noGroup)
 }
 
 /**

@@ -24,7 +24,7 @@ const followNetwork = (changed: () => void): (() => void) =>
  * @example const { word, tone } = useGroupStatus(group, useGroupPeer(groups, group.id))
  */
 export function useGroupStatus(group: Group, peer: Peer | undefined): GroupStatus {
-  const state = useGroup(peer, { progress: true })
+  const state = useGroup(peer)
   const isSaving = useSyncState(peer) === 'saving'
   const hasNetwork = useSyncExternalStore(
     followNetwork,

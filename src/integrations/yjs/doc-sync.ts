@@ -63,7 +63,7 @@ export class DocSync implements SyncedDoc {
   #deferredCleanUps: Uint8Array[] | undefined = []
   /** What the callers of `caughtUp` wait for. */
   #catchingUp: PromiseWithResolvers<void> | undefined
-  /** True while the option `waitForGroup` waits for the group's data to arrive on this device. */
+  /** True while the document waits for the group's data to arrive on this device. */
   #awaitsGroup = false
   #status: DocStatus | undefined
   #setStatus: ((status: DocStatus) => void) | undefined
@@ -145,7 +145,8 @@ export class DocSync implements SyncedDoc {
     })
     this.#part = new DocPart(dependencies, saver, () => this.#end())
 
-    if (waitForGroup === true) void this.#awaitGroup()
+    const isInGroup = peer.status().relays !== undefined
+    if (waitForGroup ?? isInGroup) void this.#awaitGroup(waitForGroup === true)
     this.status = this.#liveStatus()
     if (awareness !== undefined) shareAwareness(dependencies, awareness)
     doc.on('update', this.#onDocUpdate)
@@ -190,9 +191,9 @@ export class DocSync implements SyncedDoc {
     return this.#reader.isCurrent && !this.#awaitsGroup
   }
 
-  async #awaitGroup(): Promise<void> {
+  async #awaitGroup(needsFirstSync: boolean): Promise<void> {
     this.#awaitsGroup = true
-    await groupArrival(this.#dependencies, this.#reader)
+    await groupArrival(this.#dependencies, this.#reader, needsFirstSync)
     this.#awaitsGroup = false
     if (this.#isCaughtUp) this.#settleCaughtUp(undefined)
     this.#publishStatus()

@@ -1,7 +1,7 @@
 /**
- * The option `waitForGroup` of `syncDoc`. In a group of browsers, each device stores everything and
- * reads from itself, so its document counts as current even if it has met nobody. This waits until
- * the group's data is on the device, and has reached the `Doc`.
+ * In a group of browsers, each device stores everything and reads from itself, so its document
+ * would count as current even if it has met nobody. This waits until the group's data is on the
+ * device, and has reached the `Doc`.
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { until } from '../../store/support/live.ts'
@@ -12,10 +12,18 @@ import type { Reader } from './reader.ts'
 
 const retryMs = 250
 
-/** Resolves when the group's data has reached the `Doc`, or when the document's sync ends. */
-export async function groupArrival(dependencies: DocDependencies, reader: Reader): Promise<void> {
+/**
+ * Resolves when the group's data has reached the `Doc`, or when the document's sync ends. A device
+ * that has synced with nobody and is no newcomer may have founded the group, so it waits for a
+ * first sync only with `needsFirstSync`.
+ */
+export async function groupArrival(
+  dependencies: DocDependencies,
+  reader: Reader,
+  needsFirstSync: boolean
+): Promise<void> {
   const { peer, environment, signal } = dependencies
-  const group = peer.group({ progress: true })
+  const group = peer.group()
   // The group's data is on the device when three things hold. First, the device's *first sync* is
   // complete, which means that it has all that one other member has. Second, no member is still
   // sending to it (`isReceiving`), because that one member may have been an empty newcomer. Third,
@@ -23,8 +31,11 @@ export async function groupArrival(dependencies: DocDependencies, reader: Reader
   // sync long ago, and today's text may be only in the mailbox.
   await until(
     group,
-    ({ isKnown, isReceiving, mailbox, firstSync = 'complete' }) =>
-      isKnown && !isReceiving && mailbox !== 'checking' && firstSync === 'complete',
+    ({ isKnown, isReceiving, isNewcomer, mailbox, firstSync = 'complete' }) => {
+      const mayBeFounder = firstSync === 'none' && isNewcomer !== true && !needsFirstSync
+      const hasData = firstSync === 'complete' || mayBeFounder
+      return isKnown && hasData && !isReceiving && mailbox !== 'checking'
+    },
     signal
   )
   // The reader reports a failing read itself.

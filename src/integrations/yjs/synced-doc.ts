@@ -19,16 +19,12 @@ export interface DocOptions {
    */
   readonly awareness?: DocAwareness | undefined
   /**
-   * Applies with `replicas: 'all'`. By default, a member counts as caught up with its own data,
-   * even if it has met nobody. With true, `caughtUp()` and `isCaughtUp` wait until this device has
-   * once synced with another member. At each start they also wait for the news in the mailbox,
-   * unless its relay cannot be reached.
+   * Applies in a group. By default, `caughtUp()` and `isCaughtUp` wait until a newcomer
+   * has the group's data. At each start they also wait for the news in the mailbox, unless its
+   * relay cannot be reached. With false, a member does not wait for those news.
    *
-   * The device that has created the group waits for no other member if its peer has the option
-   * `founder`, which `dynamesh/groups` sets. Without that option, it waits until the first friend
-   * joins. So if the document should begin with some text, insert that where your app creates the
-   * invite, and not after `caughtUp()`.
-   * @default false
+   * With true, every device waits until it has once synced with another member, unless its peer has
+   * the option `founder`.
    */
   readonly waitForGroup?: boolean | undefined
 }

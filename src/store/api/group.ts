@@ -16,7 +16,10 @@ export interface GroupState {
    * counts only while it is one of the peers that own the written key.
    */
   readonly isShared: boolean
-  /** True from when this peer meets a member until it has received all that the member had. */
+  /**
+   * True from when this peer meets a member until it has received all that the member had. It is
+   * also true while the peer fetches the news of a mailbox.
+   */
   readonly isReceiving: boolean
   /**
    * Is present while this peer's server is cut off from the majority, and goes on alone because of
@@ -24,22 +27,21 @@ export interface GroupState {
    */
   readonly isOnIsland?: true
   /**
-   * Is present with the option `mailbox`. With several relays, it is the first of these states that
-   * any of their mailboxes has: `'synced'`, `'syncing'`, `'checking'`, `'full'`, `'erased'`,
+   * Is present if the group uses mailboxes. With several relays, it is the first of these states
+   * that any of their mailboxes has: `'synced'`, `'syncing'`, `'checking'`, `'full'`, `'erased'`,
    * `'away'`.
    */
   readonly mailbox?: MailboxState
   /**
-   * Is present with the option `mailbox`. True when a relay has durably stored every write that was
+   * Is present with `mailbox`. True when a relay has durably stored every write that was
    * made on this device, which counts for `isShared` too. It survives a reload.
    */
   readonly isInMailbox?: boolean
   /**
-   * How far this device's first download of the group's data has come. It is present with
-   * `progress: true`, at a member of a group with `replicas: 'all'`, and survives a reload.
+   * How far this device's first download of the group's data has come. It is present at a member of
+   * a group with `replicas: 'all'`, and survives a reload.
    *
-   * - `'none'`: This device has synced with nobody. A list may be empty only because its items have
-   *   not arrived, even if a read of it says `isWhole`.
+   * - `'none'`: This device has synced with nobody.
    * - `'partial'`: The download has begun and not ended. No read of a list says `isWhole`.
    * - `'complete'`: This device has received all that another member had, has imported the backup
    *   of a complete device, or was started with the option `founder`.
@@ -48,7 +50,13 @@ export interface GroupState {
    */
   readonly firstSync?: 'none' | 'partial' | 'complete'
   /**
-   * Is present with `progress: true`, once this device has synced: when it last had all that
+   * Is present while a device that has joined by a link waits for the group's data. A read or an
+   * update of a key that it lacks fails with `ERR_NOT_KNOWN_YET`, and no list is whole. A `put`
+   * works.
+   */
+  readonly isNewcomer?: true
+  /**
+   * Is present once this device has synced: when it last had all that
    * another member had, in milliseconds since 1970 by its own clock. It advances about once a
    * minute while a member is online, and survives a reload.
    */
@@ -56,7 +64,7 @@ export interface GroupState {
 }
 
 export interface GroupOptions {
-  /** True adds `firstSync` and `syncedAt` to the state. @default false */
+  /** Has no effect, because the state always has `firstSync` and `syncedAt`. */
   readonly progress?: boolean | undefined
 }
 
@@ -65,8 +73,6 @@ export interface GroupCalls {
    * Returns a live value with the other members that are `online`, whether one of them has stored this
    * device's writes (`isShared`), and whether this device is still catching up (`isReceiving`).
    * In a tab that does not run the peer, it is up to date only while it has a subscriber.
-   *
-   * With `progress: true`, the state also says how far the first download has come.
    *
    * @example peer.group().subscribe(({ online, isShared }) => console.log(online.length, isShared))
    */

@@ -1,10 +1,11 @@
-/** The public types of the option `mailbox`, with which edits wait at a relay for absent members. */
+/** The public types of a group's mailboxes, in which edits wait at a relay for absent members. */
 
 /**
- * `'checking'`: the peer has just started, woken up or lost its connection, and is fetching what is
- * new. `'syncing'`: entries are on their way, up or down. `'synced'`: the mailbox and this device have
- * the same entries. `'full'`: a quota of the relay is reached. `'erased'`: a member has called
- * `eraseMailbox`. `'away'`: the mailbox cannot be used, and the peer keeps trying. No state loses an edit.
+ * `'checking'`: the peer has just started, and is fetching what is new. This state does not return.
+ * `'syncing'`: entries are on their way, up or down, or the peer looks for news after a pause.
+ * `'synced'`: the mailbox and this device have the same entries. `'full'`: a quota of the relay is
+ * reached. `'erased'`: a member has called `eraseMailbox`. `'away'`: the mailbox cannot be used,
+ * and the peer keeps trying. No state loses an edit.
  */
 export type MailboxState = 'checking' | 'syncing' | 'synced' | 'full' | 'erased' | 'away'
 

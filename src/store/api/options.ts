@@ -50,10 +50,11 @@ export interface PeerOptions {
    */
   readonly relays?: string | readonly string[] | undefined
   /**
-   * Keeps an encrypted copy of the group's data at each relay that runs with `--mailboxes`, so that
-   * edits reach members who are never online together. Whoever has the invite can then read the data
-   * while nobody is online. Needs `relays` and `replicas: 'all'`.
-   * @default false
+   * Keeps an encrypted copy of the group's data at each relay that keeps mailboxes, so that edits
+   * reach members who are never online together. Whoever has the invite can then read the data
+   * while nobody is online. Needs `relays` and `replicas: 'all'`. If you pass `true`, a relay
+   * without mailboxes is reported as `'away'`.
+   * @default true for an invite
    */
   readonly mailbox?: boolean | undefined
   /** @hidden A field of an invite, so that `...invite` fits. Only `moveGroup` acts on it. */
@@ -73,13 +74,19 @@ export interface PeerOptions {
    */
   readonly founder?: boolean | undefined
   /**
-   * Says that the group existed before this device joined. That matters if a relay has lost the
-   * group's mailbox. The device may then upload its own edits there before it has the group's data.
-   * With this option, nobody mistakes those edits for the whole group: downloading them does not
-   * make a peer's `firstSync` `'complete'`.
-   * @default false
+   * Says that the group has a founder, so that an empty mailbox is one that the relay has lost. A
+   * new device then stays a newcomer until it has the group's data. It may upload its own edits
+   * before that, but downloading them does not make a peer's `firstSync` `'complete'`.
+   * @default true for a link that names an owner
    */
   readonly invited?: boolean | undefined
+  /**
+   * A field of an invite, which `readInvite` sets. A new storage then begins as a *newcomer*, for
+   * whom a missing key is `ERR_NOT_KNOWN_YET`, and no list is whole. That ends with her first sync,
+   * or when the relay has answered and nobody has data for her.
+   * @default false
+   */
+  readonly fromLink?: boolean | undefined
   /**
    * Under Node.js, finds the cluster's other peers on the local network by mDNS, so that none needs
    * `join` or a fixed address. A secret must come from `createSecret`.

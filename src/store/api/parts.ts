@@ -127,9 +127,9 @@ export interface PartCalls {
    * seconds of being online.
    *
    * With `replicas: 'all'`, it waits until a server, such as a group's always-on copy, has all
-   * earlier writes of this device. If the cluster has no server, or its last one has left or was
-   * evicted, it does not wait for a server. Pass `shared: true` to wait for another member or a
-   * mailbox.
+   * earlier writes of this device. If no other server is known, or the last one has left or was
+   * evicted, it waits until another member or a mailbox has them. A mailbox counts only once it
+   * has caught up with the later writes too. Offline that wait has no end, so pass a `signal`.
    *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */

@@ -122,7 +122,7 @@ import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { EngineLink } from './service/engine-link.ts'
 import type { GroupOptions, GroupState } from '../api/group.ts'
-import { groupState, withoutProgress } from './mirror/group-state.ts'
+import { groupState } from './mirror/group-state.ts'
 
 export class PublicPeer extends EventTarget implements Peer {
   readonly #engineLink: EngineLink
@@ -135,7 +135,6 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #parts = new TabParts(caller => this.#engineLink.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #group: Live<GroupState> | undefined
-  #groupProgress: Live<GroupState> | undefined
   #offline: Live<OfflineState> | undefined
 
   constructor(engineLink: EngineLink, loadReunion: LoadReunion) {
@@ -402,11 +401,9 @@ export class PublicPeer extends EventTarget implements Peer {
 
   group(options?: GroupOptions): Live<GroupState> {
     const reader = new OptionReader('group options', options, ['progress'])
-    const hasProgress = reader.boolean('progress', false)
+    reader.boolean('progress', false)
     reader.finish()
-    return hasProgress
-      ? (this.#groupProgress ??= groupState(this.#engineLink, state => state))
-      : (this.#group ??= groupState(this.#engineLink, withoutProgress))
+    return (this.#group ??= groupState(this.#engineLink))
   }
 
   async eraseMailbox(): Promise<void> {

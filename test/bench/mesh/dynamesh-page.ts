@@ -8,7 +8,7 @@ async function start(): Promise<void> {
   const peer = await createPeer({
     ...invite,
     storage: invite.cluster,
-    ...(hasMailbox && { mailbox: true })
+    mailbox: hasMailbox
   })
   const items = peer.collection('items', { of: record({ title: text(), done: flag() }) })
   items.live().subscribe(({ entries }) => show(entries.length, entries[0]?.value.title))

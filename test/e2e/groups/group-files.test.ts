@@ -404,7 +404,7 @@ test('newcomers at an emptied mailbox release nothing, unless one of them asks f
     const peer = await page.evaluateHandle(() => filesTab.opened())
     await peer.evaluate(running =>
       filesTab.until(
-        running.group({ progress: true }),
+        running.group(),
         ({ firstSync }) => firstSync === 'complete',
         AbortSignal.any([])
       )

@@ -122,14 +122,6 @@ test('a group arrives although all its devices have joined by a link', async () 
   await expect.poll(() => list(ben)).toMatchObject([{ isWaiting: false }])
 })
 
-test('a member without a disk waits for no relay in sent', async () => {
-  await using peer = await createPeer({ ...newInvite(), storage: 'memory', mailbox: true })
-  peer.cutNetwork(true)
-  await peer.put('plan', null, 'beach')
-  await expect(peer.sent()).resolves.toBeUndefined()
-  await peer.stop({ discard: true })
-})
-
 test('a home screen runs only the peers with news or unsent edits, also after a kill', async () => {
   const first = await newTab()
   const [quiet, busy] = [newInvite(), newInvite()]
@@ -282,7 +274,7 @@ test('the option founder is stored, and tells of no sync', async () => {
     page.evaluate(async given => {
       const peer = await groupsTab.createPeer(given)
       await groupsTab.like(peer)
-      const { firstSync, syncedAt } = peer.group({ progress: true }).snapshot()
+      const { firstSync, syncedAt } = peer.group().snapshot()
       await peer.stop()
       return [firstSync, syncedAt]
     }, options)
@@ -295,7 +287,7 @@ test('joining takes over the data of a page that called createPeer itself', asyn
   const page = await newTab()
   const invite = newInvite()
   await page.evaluate(async given => {
-    const peer = await groupsTab.createPeer({ ...given, storage: given.cluster })
+    const peer = await groupsTab.createPeer({ ...given, storage: given.cluster, mailbox: false })
     await groupsTab.like(peer)
     await peer.stop()
   }, invite)

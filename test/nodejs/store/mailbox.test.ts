@@ -73,7 +73,7 @@ test('options with which no mailbox can work are refused', async () => {
     const options = { ...invite, storage: 'memory', mailbox: true, ...mistake }
     expect(await errorOf(() => start(options))).toMatchObject(refusal)
   }
-  const plain = await start({ ...invite, storage: 'memory' })
+  const plain = await start({ ...invite, storage: 'memory', mailbox: false })
   expect(await errorOf(() => plain.eraseMailbox())).toMatchObject(refusal)
   expect(plain.group().snapshot()).not.toHaveProperty('mailbox')
 })
@@ -115,7 +115,7 @@ test('a relay without mailboxes tells its operator that a member has asked for o
   const onWarning = (message: string) => warnings.push(message)
   await visit(await inviteAt(startRelay({ port: 0, onWarning })))
   await until(() => warnings.length > 0)
-  expect(warnings).toEqual([expect.stringContaining('--mailboxes')])
+  expect(warnings).toEqual([expect.stringContaining('the option mailboxes')])
 })
 
 test('at a relay without mailboxes, members say that it keeps none, and sync directly', async () => {
@@ -129,4 +129,27 @@ test('at a relay without mailboxes, members say that it keeps none, and sync dir
   await reads(await visit(invite), 'cart', 'tea')
   await until(() => ada.group().snapshot().isShared)
   expect(ada.group().snapshot().isInMailbox).toBe(false)
+})
+
+test('an invite implies a mailbox, and a script with a folder awaits it in sent()', async () => {
+  const invite = await newGroup()
+  const script = await start({ ...invite, storage: await temporaryFolder() })
+  await script.put('cart', null, 'tea')
+  await script.sent()
+  expect(script.group().snapshot().isInMailbox).toBe(true)
+})
+
+test('an implied mailbox that the relay does not keep is no problem, and nobody waits for it', async () => {
+  const link = today.inviteLink('', await inviteAt(startRelay({ port: 0 })))
+  const warnings: string[] = []
+  const ignore = (): void => undefined
+  const warn = (text: string): void => void warnings.push(text)
+  const logger = { debug: ignore, info: ignore, warn, error: warn }
+  const invite = today.readInvite(link) ?? expect.unreachable()
+  const ada = await start({ ...invite, storage: 'memory', logger })
+  await ada.update('cart', () => 'tea')
+  expect(ada.group().snapshot()).not.toHaveProperty('mailbox')
+  expect(ada.status()).not.toHaveProperty('mailboxes')
+  expect(warnings).toEqual([])
+  await ada.stop({ discard: true })
 })

@@ -27,7 +27,7 @@ export async function serveFriendsPage(
     ['http://localhost:4310', relayUrl],
     // A script that is loaded on demand must not import the page's own, which would then deadlock.
     ['start().catch', 'await $&'],
-    ['mailbox: true', `$&, ...${JSON.stringify(options)}`],
+    ['openGroups()', `openGroups(${JSON.stringify(options)})`],
     [
       'const items =',
       'Object.assign(globalThis, { peer, groups, inviteLink })\n$& globalThis.items ='
@@ -129,7 +129,7 @@ export class Visit {
   /** Waits until the page says that the mailbox has all its edits. */
   async hasUploaded(): Promise<void> {
     await this.#saved()
-    await this.page.waitForFunction('peer.group({ progress: true }).snapshot().isInMailbox')
+    await this.page.waitForFunction('peer.group().snapshot().isInMailbox')
     await this.says('You have no unshared edits.')
     await this.says('Mailbox: synced.')
   }

@@ -15,8 +15,8 @@ const bugs: readonly PlantedBug[] = [
     name: 'visit-calls-its-own-disk-sent',
     breaks: 'sent() resolves before the always-on copy has the write',
     file: 'store/sync/local/group-holders.ts',
-    find: '|| areOnServer()',
-    replace: '|| areOnServer() || this.#hasServers',
+    find: 'return areOnServer()',
+    replace: 'return true',
     check: 'UNSENT'
   },
   {

@@ -117,7 +117,7 @@ function mustHaveSynced({ cluster, founders }: VisitScene): boolean {
 }
 
 function saysSynced(peer: Peer, { host }: Device): boolean {
-  const { firstSync, syncedAt = 0 } = peer.group({ progress: true }).snapshot()
+  const { firstSync, syncedAt = 0 } = peer.group().snapshot()
   return firstSync === 'complete' && Math.abs(host.clock.wallMs() - syncedAt) < agreeWithinMs
 }
 

@@ -31,7 +31,7 @@ export class ProgressChecks {
     this.#device = device
     for (const tab of device.tabs)
       tab.onOpen.push(page =>
-        page.peer.group({ progress: true }).subscribe(state => {
+        page.peer.group().subscribe(state => {
           if (!page.isAlive || state.firstSync === undefined) return
           this.#check(state)
           scene.cluster.time.after(storedWithinMs, () => page.isAlive && this.#remember(state))

@@ -17,7 +17,7 @@ afterAll(async () => {
   rmSync(mailboxes, { recursive: true })
 })
 
-const stateOf = (peer: Peer) => peer.group({ progress: true }).snapshot()
+const stateOf = (peer: Peer) => peer.group().snapshot()
 const upToDate = { mailbox: 'synced', isShared: true, isReceiving: false, firstSync: 'complete' }
 
 /** The device is online until it is up to date. */
@@ -28,7 +28,7 @@ async function sync(peer: Peer) {
 }
 
 async function device(invite: Invite, { founder = false } = {}) {
-  const peer = await createPeer({ ...invite, founder, storage: 'memory', mailbox: true })
+  const peer = await createPeer({ ...invite, founder, storage: 'memory' })
   onTestFinished(() => peer.stop({ discard: true }))
   await sync(peer)
   return peer

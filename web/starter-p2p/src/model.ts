@@ -68,5 +68,5 @@ export function removeItems(items: Items, ids: readonly string[]) {
 }
 
 export function renameList(peer: Peer, name: string) {
-  return settingsOf(peer).update('name', () => name)
+  return settingsOf(peer).put('name', name)
 }

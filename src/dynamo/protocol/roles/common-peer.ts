@@ -110,6 +110,8 @@ export interface RingPeerOptions
    */
   readonly unsharedRow?: Uint8Array | undefined
   readonly firstSyncRows?: FirstSyncRows | undefined
+  /** True if a new storage is a newcomer's (`serverless/first-sync.ts`). @default false */
+  readonly joinsGroup?: boolean
   /** @default `gravesBytesMaxDefault` */
   readonly gravesBytesMax?: number
   /** Storage keys of the rows that the start found damaged. */

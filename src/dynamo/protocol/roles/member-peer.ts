@@ -182,7 +182,12 @@ export class MemberPeer extends CommonPeer {
     this.sender = new Sender(this)
     this.gaps = new Gaps(this)
     this.transfer = new Transfer(this, options.settledRing)
-    this.firstSync = new FirstSync(this, own.replica, options.firstSyncRows)
+    this.firstSync = new FirstSync(
+      this,
+      own.replica,
+      options.firstSyncRows,
+      options.joinsGroup === true
+    )
     this.lineage = new Lineage(this, options.unreceivedRow)
     this.unshared = new UnsharedWrites(this, options.unsharedRow)
     this.entryPeers = options.entryPeers ?? []

@@ -20,6 +20,10 @@
  *
  * `earlierOrigin` is given to a storage that was written before there were origins, and has met
  * other members. Such a replica counts as complete, and never awaits another.
+ *
+ * A *newcomer* is a replica that was created to join a group which existed before it. A key that it
+ * lacks may well exist, so the store reports such a key as unknown, and not as absent. The store
+ * also decides when that ends (`store/peer/service/newcomer.ts`).
  */
 import { none } from '../../core/containers/short-list.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
@@ -65,16 +69,18 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   /** The wall time of the last finished sync, or 0 if there was none. */
   #syncedAtMs: number
   #isFounder: boolean
+  #isNewcomer: boolean
   #storedAtMs = Number.NEGATIVE_INFINITY
   #isStored: boolean
   /** Numbers the writes of the rows, so that only the latest one sets `#isStored`. */
   #writes = 0
 
-  /** A new storage has no `rows`. */
+  /** A new storage has no `rows`. Only for such a storage does `joinsGroup` count. */
   constructor(
     dependencies: FirstSyncDependencies,
     replica: ReplicaId,
-    rows: FirstSyncRows | undefined
+    rows: FirstSyncRows | undefined,
+    joinsGroup: boolean
   ) {
     super(dependencies)
     const synced = syncedRow.decode(rows?.synced)
@@ -83,6 +89,7 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     this.#awaited = awaitedRow.decode(rows?.awaited)
     this.#syncedAtMs = synced?.atMs ?? 0
     this.#isFounder = synced?.isFounder ?? false
+    this.#isNewcomer = rows === undefined ? joinsGroup : synced?.isNewcomer === true
     this.#isStored = synced !== undefined || !isFullyReplicated(dependencies.routing.ring())
   }
 
@@ -92,6 +99,10 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
 
   get isPartial(): boolean {
     return this.#awaited !== undefined
+  }
+
+  get isNewcomer(): boolean {
+    return this.#isNewcomer && this.#storesAllWith(this.dependencies.routing.self)
   }
 
   get state(): 'none' | 'partial' | 'complete' {
@@ -127,14 +138,23 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
    * Call when the app says that this device has created the group, so there is nothing to download.
    */
   founded(): void {
+    this.arrived()
     if (this.state !== 'none' || this.told === undefined) return
     this.#isFounder = true
     this.#store()
   }
 
+  /** Call when a newcomer has the group's data, or has learned that there is none. */
+  arrived(): void {
+    if (!this.#isNewcomer) return
+    this.#isNewcomer = false
+    this.#store()
+  }
+
   rows(): readonly BatchOperation[] {
+    const synced = { ...this.#synced, isNewcomer: this.#isNewcomer }
     return [
-      { type: 'put', key: syncedKey, value: syncedRow.encode(this.#synced) },
+      { type: 'put', key: syncedKey, value: syncedRow.encode(synced) },
       this.#awaited === undefined
         ? { type: 'delete', key: awaitedKey }
         : { type: 'put', key: awaitedKey, value: awaitedRow.encode(this.#awaited) }

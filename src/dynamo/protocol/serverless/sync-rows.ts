@@ -8,7 +8,9 @@ import { bool, hex, rowCodec, uint } from '../wire/fields.ts'
 export const syncedRow = rowCodec('the last sync', {
   origin: hex(1, 8),
   atMs: uint(2),
-  isFounder: bool(3)
+  isFounder: bool(3),
+  /** See `FirstSync.isNewcomer`. The rows of release 0.10.0 lack it, and so say false. */
+  isNewcomer: bool(4)
 })
 
 /**

@@ -47,6 +47,19 @@ class Backlog {
   get isDirty(): boolean {
     return this.open.size > 0 || this.verified < this.missed
   }
+
+  /**
+   * Returns a function that tells whether the writes made up to this call have left the backlog.
+   */
+  check(): () => boolean {
+    const open = [...this.open]
+    let missed: number | undefined
+    return () => {
+      if (open.some(id => this.open.has(id))) return false
+      missed ??= this.missed
+      return this.verified >= missed
+    }
+  }
 }
 
 export class UnsharedWrites extends Machine<UnsharedDependencies> {
@@ -54,6 +67,8 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   readonly #serverBacklog: Backlog
   #hasWritten: boolean
   #areAllInMailbox: boolean
+  /** Counts the moments at which a mailbox has caught up with all writes. */
+  #mailboxCatchUps = 0
   #view = this.dependencies.membership.view
   /** If all writes that no server has are of one key, this is that key. */
   #onlyUnsentKey: string | undefined
@@ -83,6 +98,7 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   setAllInMailbox(areAll: boolean): void {
     if (areAll === this.#areAllInMailbox || !this.#hasWritten) return
     this.#areAllInMailbox = areAll
+    if (areAll) this.#mailboxCatchUps += 1
     spawn(this.io.write([this.row()]))
   }
 
@@ -157,14 +173,15 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
    */
   checkOfServers(exceptedName: string | undefined): () => boolean {
     if (exceptedName !== undefined && exceptedName === this.#onlyUnsentKey) return () => true
-    const backlog = this.#serverBacklog
-    const open = [...backlog.open]
-    let missed: number | undefined
-    return () => {
-      if (open.some(id => backlog.open.has(id))) return false
-      missed ??= backlog.missed
-      return backlog.verified >= missed
-    }
+    return this.#serverBacklog.check()
+  }
+
+  /** As {@link checkOfServers}, but any other member will do, and so will a mailbox. */
+  checkOfOthers(exceptedName: string | undefined): () => boolean {
+    if (exceptedName !== undefined && exceptedName === this.#onlyUnsentKey) return () => true
+    const areAtMember = this.#memberBacklog.check()
+    const catchUps = this.#mailboxCatchUps
+    return () => areAtMember() || this.#areAllInMailbox || this.#mailboxCatchUps > catchUps
   }
 
   /** True if a Merkle exchange with the peer could clear a dirty bit. */

@@ -31,7 +31,7 @@ import type {
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { People } from '../../api/people.ts'
-import { readInvite } from '../../../store/engine/invite/invite.ts'
+import { inviteInLink } from '../../../store/engine/invite/invite.ts'
 import { inviteError, isInvitationLink } from '../../../store/engine/invite/link-fields.ts'
 import { isReadOnly, supersedes } from '../../../store/peer/derived-invites.ts'
 import {
@@ -166,7 +166,7 @@ export class DeviceGroups implements InnerGroups {
   async join(link: string | URL, options?: JoinGroupOptions): Promise<Group | undefined> {
     new OptionReader('join options', options, ['confirmReplacement', 'confirmRelays']).finish()
     if (isInvitationLink(link)) return this.#joinByInvitation(link, options)
-    const invite = readInvite(link)
+    const invite = inviteInLink(link)
     if (invite === undefined) return undefined
     if (invite.replicas !== 'all')
       throw inviteError("is not for a group with replicas: 'all'. Open it with createPeer.")

@@ -34,7 +34,7 @@ export async function forgetData(
   await Promise.all(features.map(feature => feature.flush(peer, signal)))
   const hasUnsentFiles = async (): Promise<boolean> =>
     (await records.read()).some(each => each.id === record.id && each.hasUnsentFiles === true)
-  const { isShared, online } = peer.group({ progress: true }).snapshot()
+  const { isShared, online } = peer.group().snapshot()
   if (!isForced) {
     // *Set-aside* edits are those from before the user's removal that the group never got. The
     // group's stored record, which lists them, is read again, because the peer's start may have

@@ -193,6 +193,7 @@ export class GroupPeers {
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
       founder: record.isFounder,
+      fromLink: true,
       invited: !record.isFounder && hasFounder,
       // The peer calls this when it finds another tab at a different link. It makes all tabs read
       // the record again.
@@ -348,7 +349,7 @@ export class GroupPeers {
   /** Tells the list of groups of unsent edits, and stores which relays have all edits. */
   #reportProgress(open: OpenGroup): void {
     const { peer, record } = open
-    const group = peer.group({ progress: true })
+    const group = peer.group()
     const sync = peer.sync()
     let savedRelays = record.syncedRelays?.join()
     const report = (): void => {

@@ -128,7 +128,7 @@ export class GroupSync {
 }
 
 function problemOf(peer: Peer): string | undefined {
-  const { mailbox, isInMailbox } = peer.group({ progress: true }).snapshot()
+  const { mailbox, isInMailbox } = peer.group().snapshot()
   if (mailbox === 'synced' && isInMailbox === true) return undefined
   if (mailbox === 'erased') return problems.erased
   // With several relays, `mailbox` is the best of their states. That relay's problem is reported.

@@ -25,7 +25,7 @@ function isSettled(peer: Peer): boolean {
   // `isKnown` is false until the peer has first reported its state. `isShared` says that this
   // device's edits have reached another member or a mailbox, and `isInMailbox` that they have
   // reached a mailbox.
-  const { isKnown, mailbox, isInMailbox, isShared } = peer.group({ progress: true }).snapshot()
+  const { isKnown, mailbox, isInMailbox, isShared } = peer.group().snapshot()
   const { mailboxes } = peer.status()
   if (!isKnown) return false
   // Without mailboxes, only another member can take the edits, and a member may still connect.

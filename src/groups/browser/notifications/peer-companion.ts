@@ -169,7 +169,7 @@ export class PeerCompanion {
   async #makeMailbox(): Promise<void> {
     const peer = this.#peer
     if (!this.#isReady || peer.stopped().snapshot() !== undefined) return
-    const isFirstSyncComplete = peer.group({ progress: true }).snapshot().firstSync === 'complete'
+    const isFirstSyncComplete = peer.group().snapshot().firstSync === 'complete'
     if (!isFirstSyncComplete || this.#hasMadeMailbox) return
     const hasMailbox = peer.status().mailboxes?.some(({ bytes }) => bytes > 0)
     if (hasMailbox) return

@@ -222,7 +222,7 @@ class BrowserPeople implements PeopleHooks {
   async #keepAnnounced(id: string, peer: Peer): Promise<void> {
     const stopped = new AbortController()
     peer.stopped().subscribe(reason => reason && stopped.abort())
-    await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, stopped.signal)
+    await until(peer.group(), ({ isKnown }) => isKnown, stopped.signal)
     if (stopped.signal.aborted) return
     const announce = (): void => void this.announce(id, peer)
     this.#onChange(announce, stopped.signal)

@@ -18,6 +18,7 @@
  * roster has format 2, and several rules here are stricter. `withRoles` is that roster, if there is
  * one. `directoryOf` decides who is a member, and `peopleOf` adds the names that a page shows.
  */
+import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople, Person } from '../../api/people.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
@@ -135,7 +136,18 @@ export async function writeRosterCopy(peer: Peer, group: KnownGroup): Promise<vo
 }
 
 function write(peer: Peer, item: string, value: Card | RosterCopy): Promise<unknown> {
-  return peer.update([directoryList, item], () => JSON.stringify(value), { until: 'saved here' })
+  return writeDirectoryItem(peer, item, JSON.stringify(value))
+}
+
+/** Replaces an item. A newcomer cannot read it yet, and writes beside whatever is there. */
+export async function writeDirectoryItem(peer: Peer, item: string, text: string): Promise<unknown> {
+  const options = { until: 'saved here' } as const
+  try {
+    return await peer.update([directoryList, item], () => text, options)
+  } catch (error) {
+    if (!isStoreError(error) || error.code !== 'ERR_NOT_KNOWN_YET') throw error
+    return peer.put([directoryList, item], null, text, options)
+  }
 }
 
 /** Reads the directory's entries under the current link. No other entry decides who is a member. */

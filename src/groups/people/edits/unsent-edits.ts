@@ -90,7 +90,7 @@ async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promi
   // owner is shown the delete, and it would stay on her list for good. It therefore counts as
   // arrived. That rule waits for the first sync, because until then her new replica has no entry at
   // all, and each delete would look like this.
-  const hasSynced = peer.group({ progress: true }).snapshot().firstSync === 'complete'
+  const hasSynced = peer.group().snapshot().firstSync === 'complete'
   const isPointless = (edit: MissingEdit): boolean => hasSynced && isDeleteOfUnknownEntry(edit)
   const arrived = new Set(setAsideEdits.map(editIdOf))
   for (const missing of await missingEdits(peer, setAsideEdits))

@@ -12,7 +12,7 @@ import type { Peer } from '../../../store/api/peer.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
 import { cell, until, type Live } from '../../../store/support/live.ts'
 import { pause } from '../../../store/support/pause.ts'
-import { directoryList } from '../cards/directory.ts'
+import { directoryList, writeDirectoryItem } from '../cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { collectRequests } from './lockout-register.ts'
 import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
@@ -38,7 +38,7 @@ function markerItemOf({ invite }: KnownGroup): string {
  * Tells the owners that a request waits. Each call is a new write, which their open pages notice.
  */
 export async function writeRequestMarker(peer: Peer, group: KnownGroup): Promise<void> {
-  await peer.update([directoryList, markerItemOf(group)], () => markerText, { until: 'saved here' })
+  await writeDirectoryItem(peer, markerItemOf(group), markerText)
 }
 
 /** True if a request may wait. `entries` are the directory's entries under the current link. */
@@ -103,7 +103,7 @@ async function watchMarker(
 ): Promise<void> {
   // A watch starts the peer's engine, which would compete with the page's first display of its
   // stored data. So the watch waits until the group's state is known.
-  await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, signal)
+  await until(peer.group(), ({ isKnown }) => isKnown, signal)
   const from = markerItemOf(group)
   for await (const { entries } of peer.watchRange(directoryList, { from, to: `${from}~`, signal }))
     if (entries.length > 0) onWrite()

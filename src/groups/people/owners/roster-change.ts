@@ -128,7 +128,7 @@ async function fetchMailbox(peer: Peer, isForced: boolean): Promise<void> {
  * not received the cards would leave all members out of the new roster.
  */
 function mustHaveSynced(peer: Peer): void {
-  if (peer.group({ progress: true }).snapshot().firstSync === 'none')
+  if (peer.group().snapshot().firstSync === 'none')
     throw new StoreError(
       'ERR_NOT_KNOWN_YET',
       'This device has not received the group yet. Try again once a member has been online.'

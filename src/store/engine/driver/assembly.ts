@@ -107,6 +107,7 @@ export function createRingPeer(
     unreceivedRow: state.unreceivedRow,
     unsharedRow: state.unsharedRow,
     firstSyncRows: state.isNew ? undefined : state.firstSyncRows,
+    joinsGroup: !options.founder && (options.invited || options.fromLink),
     gravesBytesMax: Math.min(
       gravesBytesMaxDefault,
       (options.storageBytesMax ?? Number.POSITIVE_INFINITY) * gravesShareMax

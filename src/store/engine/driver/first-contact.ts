@@ -76,7 +76,7 @@ export async function firstCaughtUp(run: Dependencies): Promise<void> {
 }
 
 /** True while a member is sending its copies, or one that has not done so may still connect. */
-function mayGetCopies(run: Dependencies): boolean {
+export function mayGetCopies(run: Dependencies): boolean {
   const { ringPeer, network, connectivity } = run
   const catchUp = ringPeer.member?.catchUp
   // The first member to answer may be a newcomer too, who has nothing yet. So the wait also goes on

@@ -90,10 +90,12 @@ export class Protocol {
   /**
    * How far this peer's first download of its group's data is. Empty unless it is a full replica.
    */
-  get syncProgress(): Pick<GroupState, 'firstSync' | 'syncedAt'> {
+  get syncProgress(): Pick<GroupState, 'firstSync' | 'isNewcomer' | 'syncedAt'> {
     const firstSync = this.#peer.member?.firstSync
     if (firstSync?.told === undefined) return {}
-    const { state, syncedAtMs } = firstSync
+    const { state, isNewcomer, syncedAtMs } = firstSync
+    // A newcomer who has synced with one member may still wait for the mailbox.
+    if (isNewcomer) return { firstSync: state === 'none' ? state : 'partial', isNewcomer }
     return { firstSync: state, ...(syncedAtMs !== undefined && { syncedAt: syncedAtMs }) }
   }
 
@@ -102,9 +104,20 @@ export class Protocol {
     this.#driver.step(() => this.#peer.member?.firstSync.founded())
   }
 
-  /** True for a full replica whose first download has begun, and has not ended. */
+  /**
+   * True for a full replica that has joined a group, and still waits for its data. A key that it
+   * lacks is unknown, and not absent (`peer/service/newcomer.ts`).
+   */
+  get isNewcomer(): boolean {
+    return this.#peer.member?.firstSync.isNewcomer === true
+  }
+
+  /**
+   * True for a full replica whose lists may lack any item: it is a newcomer, or its first download
+   * has begun and not ended.
+   */
   get isPartlySynced(): boolean {
-    return this.#peer.member?.firstSync.isPartial === true
+    return this.isNewcomer || this.#peer.member?.firstSync.isPartial === true
   }
 
   /** Calls `listener` after each step that has changed {@link isPartlySynced}. */

@@ -40,6 +40,7 @@ import { addressList } from './address-list.ts'
 import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
 import type { SupersededWrite } from '../../../dynamo/core/versions/record.ts'
+import { inviteClusterOf } from '../../../dynamo/core/members/invite-cluster.ts'
 import { isFullyReplicated, replicasOfAll } from '../../../dynamo/core/ring/full-replication.ts'
 import { omitsExpiry, type Omission } from '../../support/named-expiry.ts'
 
@@ -69,8 +70,11 @@ export interface CheckedPeerOptions {
   readonly join: readonly string[]
   readonly relays: readonly string[]
   readonly mailbox: boolean
+  /** True if the app has not asked for the mailbox, so that a relay without one is no fault. */
+  readonly isMailboxOptional: boolean
   readonly founder: boolean
   readonly invited: boolean
+  readonly fromLink: boolean
   readonly lan: boolean
   readonly storage: string | Storage
   readonly partitions: number
@@ -115,6 +119,7 @@ export const PEER_OPTIONS = [
   'mailbox',
   'founder',
   'invited',
+  'fromLink',
   'lan',
   'storage',
   'tabs',
@@ -174,7 +179,8 @@ export function checkPeerOptions(
   // Other peers should not wait for a peer that loses its data on exit.
   const keepsData = reader.get('storage') !== 'memory'
   const durable = reader.boolean('durable', keepsData && defaults.durable)
-  const checked: CheckedPeerOptions = {
+  const fromLink = reader.boolean('fromLink', false)
+  const given: CheckedPeerOptions = {
     cluster: reader.text('cluster', 'unnamed', nameBytesMax),
     firstCluster: reader.text('firstCluster', '', nameBytesMax),
     gate: (options as GatedOptions | undefined)?.[networkGate],
@@ -186,8 +192,11 @@ export function checkPeerOptions(
     join: joinOption(reader, 'join'),
     relays: relaysOption(reader, secrets),
     mailbox: reader.boolean('mailbox', false) || isReadOnly,
+    isMailboxOptional: reader.get('mailbox') === undefined && !isReadOnly,
     founder: reader.boolean('founder', false),
-    invited: reader.boolean('invited', false),
+    // A link with a roster names an owner, whose device has founded the group.
+    invited: reader.boolean('invited', fromLink && reader.get('roster') !== undefined),
+    fromLink,
     lan: reader.boolean('lan', false),
     storage: storageOption(reader),
     partitions: partitionsOption(reader),
@@ -228,6 +237,7 @@ export function checkPeerOptions(
     logger: loggerOption(reader),
     hooks: newHooks()
   }
+  const checked = { ...given, mailbox: usesMailbox(given) }
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
   checkMailbox(reader, checked)
@@ -236,12 +246,20 @@ export function checkPeerOptions(
   return checked
 }
 
-function checkMailbox(reader: OptionReader, options: CheckedPeerOptions): void {
+function canUseMailbox(options: CheckedPeerOptions): boolean {
   const storesAll = isFullyReplicated(options) && options.weight > 0
-  if (
-    options.mailbox &&
-    (!storesAll || options.relays.length === 0 || options.authorities.length > 0)
-  )
+  return storesAll && options.relays.length > 0 && options.authorities.length === 0
+}
+
+/** Only an invite implies a mailbox. Servers that merely meet at a relay leave no data there. */
+function usesMailbox(options: CheckedPeerOptions): boolean {
+  if (!options.isMailboxOptional) return options.mailbox
+  const { cluster, secrets } = options
+  return canUseMailbox(options) && secrets.some(secret => inviteClusterOf(secret) === cluster)
+}
+
+function checkMailbox(reader: OptionReader, options: CheckedPeerOptions): void {
+  if (options.mailbox && !canUseMailbox(options))
     reader.problem(
       'ERR_OPTIONS',
       "mailbox needs relays and replicas: 'all', as an invite has, a weight above 0 and no authority"

@@ -22,6 +22,9 @@
  * | `full` | The relay has refused an upload for lack of space. |
  * | `erased` | A member has erased the mailbox, and nothing is uploaded. |
  * | `away` | The last round has failed, or the sync is suspended. |
+ *
+ * An app is shown `checking` only at the start, because it may draw "Loading…" in place of its form
+ * then. A later check, as when Ada returns from another tab, is shown as `syncing`.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -44,7 +47,9 @@ const syncMs = {
   /** How often the listing is checked. On a socket, a heartbeat can do that without a request. */
   poll: 30_000,
   /** A viewer whose long poll has failed lists the mailbox after this time. */
-  failedLongPoll: 3000
+  failedLongPoll: 3000,
+  /** A relay that keeps no mailboxes is asked again after this time. */
+  notKept: 60_000
 } as const
 const retryBackoff = {
   /**
@@ -86,6 +91,10 @@ export class MailboxSync {
   /** The rounds that wait for the mutex. */
   readonly #queued = new Set<RoundKind>()
   #state: MailboxState = 'checking'
+  /** True until the state first leaves `checking`. */
+  #isStarting = true
+  #hasDownloaded = false
+  #isKept = true
   #problem: string | undefined
   #failures = 0
   /** True if the last upload has met a conflict, so that the next one waits for its turn. */
@@ -118,9 +127,38 @@ export class MailboxSync {
     return this.#state
   }
 
+  /** True during any check but that of the start. */
+  get isRechecking(): boolean {
+    return this.#state === 'checking' && !this.#isStarting
+  }
+
+  /** The state as an app sees it. */
+  get shownState(): MailboxState {
+    return this.isRechecking ? 'syncing' : this.#state
+  }
+
+  /** True once this run has merged all that the mailbox had, even if that was nothing. */
+  get hasDownloaded(): boolean {
+    return this.#hasDownloaded
+  }
+
+  /** False if the relay's last answer was that it keeps no mailboxes. */
+  get isKept(): boolean {
+    return this.#isKept
+  }
+
+  /**
+   * True if the relay keeps no mailboxes, and nobody relies on one: the app has not asked for it,
+   * and this device has never seen data in it. That is no problem, and is not reported.
+   */
+  get isUnused(): boolean {
+    const { run, known } = this.#exchange
+    return !this.#isKept && run.options.isMailboxOptional && known.checkpoint.names.length === 0
+  }
+
   get status(): MailboxStatus {
     const bytes = storedBytesOf(this.#exchange.known.checkpoint.names)
-    return { url: this.#url, state: this.#state, bytes, problem: this.#problem }
+    return { url: this.#url, state: this.shownState, bytes, problem: this.#problem }
   }
 
   get isDownloading(): boolean {
@@ -149,7 +187,7 @@ export class MailboxSync {
 
   /** Uploads own edits at once, because the page may be about to end. */
   flush(): void {
-    if (!this.#hasOwnEdits || this.#exchange.signal().aborted) return
+    if (!this.#hasOwnEdits || this.isUnused || this.#exchange.signal().aborted) return
     if (this.#state === 'away') this.#setState('checking')
     this.#start('merge and upload')
   }
@@ -247,6 +285,7 @@ export class MailboxSync {
   }
 
   #scheduleUpload(): void {
+    if (this.isUnused) return
     const { clock, protocol } = this.#exchange.run
     const cooldownMs = this.#uploadEndedMs + syncMs.betweenRounds - clock.monotonicMs()
     if (this.#hasOwnEdits) return this.#schedule(Math.max(cooldownMs, syncMs.ownEdit))
@@ -349,6 +388,7 @@ export class MailboxSync {
       // overwritten.
       this.#listedWallMs = run.clock.wallMs()
       await this.#rounds.download()
+      this.#hasDownloaded = this.#isKept = true
     }
     if (known.checkpoint.summary?.isErased === true) {
       this.#foundErased()
@@ -429,9 +469,14 @@ export class MailboxSync {
     const { client } = this.#exchange
     this.#failures += 1
     this.#listedWallMs = undefined
+    this.#isKept = !hasDetail(error, 'keepsNoMailboxes')
+    if (this.isUnused) {
+      this.#schedule(syncMs.notKept)
+      return this.#setState('away')
+    }
     this.#hasLostRace = isConflict(error)
     const isRace = this.#hasLostRace && this.#failures <= conflictsMax
-    const backoff = retryBackoff[isUnreachable(error) ? 'unreachable' : 'other']
+    const backoff = retryBackoff[hasDetail(error, 'isUnreachable') ? 'unreachable' : 'other']
     // The writers' queue orders those who have a socket, so they need no backoff.
     this.#schedule(
       isRace && client.hasSocket ? 0 : this.#jittered(backoffMs(this.#failures, backoff))
@@ -447,12 +492,13 @@ export class MailboxSync {
     if (signal().aborted && state !== 'away') return
     if (problem !== undefined && problem !== this.#problem && !signal().aborted)
       run.options.logger.warn(`a mailbox is ${state}`, { relay: this.#url, problem })
+    this.#isStarting &&= state === 'checking'
     this.#state = state
     this.#problem = problem
     this.#listener.changed()
   }
 }
 
-function isUnreachable(error: unknown): boolean {
-  return error instanceof StoreError && error.details['isUnreachable'] === true
+function hasDetail(error: unknown, name: 'isUnreachable' | 'keepsNoMailboxes'): boolean {
+  return error instanceof StoreError && error.details[name] === true
 }

@@ -1,8 +1,7 @@
 /**
  * A peer's mailboxes, one at each of its relays. A *mailbox* is an encrypted copy of a group's
  * data, by which members sync who are never online together (`../README.md`). This class starts a
- * `MailboxSync` for each, and combines their states. Only a peer with the option `mailbox` loads
- * it.
+ * `MailboxSync` for each, and combines their states. Only a peer that uses mailboxes loads it.
  *
  * On a *first visit*, a page shows rows from the first relay's mailbox before the peer's code has
  * loaded. A `Handover` passes those downloads on to the peer, and its `shownNames` are the segments
@@ -119,15 +118,39 @@ export class Mailboxes {
   }
 
   get state(): MailboxState {
-    return statesByRank.find(state => this.#syncs.some(sync => sync.state === state)) ?? 'away'
+    return statesByRank.find(state => this.#syncs.some(sync => sync.shownState === state)) ?? 'away'
+  }
+
+  /** True while a mailbox is being listed, and none has been yet. */
+  get isChecking(): boolean {
+    const isListed = this.#syncs.some(({ hasDownloaded }) => hasDownloaded)
+    return !isListed && this.#syncs.some(({ state }) => state === 'checking')
+  }
+
+  /** True if every relay has said that it keeps no mailboxes. */
+  get areNoneKept(): boolean {
+    return this.#syncs.every(({ isKept }) => !isKept)
+  }
+
+  /** True if the group does without mailboxes (`MailboxSync.isUnused`). */
+  get areUnused(): boolean {
+    return this.#syncs.every(({ isUnused }) => isUnused)
+  }
+
+  /** True once this run has merged all of one mailbox, and none is at its first check. */
+  get hasDownloaded(): boolean {
+    const isStarting = this.#syncs.some(({ shownState }) => shownState === 'checking')
+    return !isStarting && this.#syncs.some(({ hasDownloaded }) => hasDownloaded)
   }
 
   get statuses(): readonly MailboxStatus[] {
-    return this.#syncs.map(({ status }) => status)
+    return this.#syncs.filter(({ isUnused }) => !isUnused).map(({ status }) => status)
   }
 
-  get isDownloading(): boolean {
-    return this.#syncs.some(({ isDownloading }) => isDownloading)
+  /** True while entries arrive, or while no mailbox is synced and one is asked for its news. */
+  get isReceiving(): boolean {
+    const mayLackNews = this.state !== 'synced'
+    return this.#syncs.some(sync => sync.isDownloading || (mayLackNews && sync.isRechecking))
   }
 
   /** True if a mailbox has every write that this device has made in its replica. */

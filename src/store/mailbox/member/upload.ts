@@ -8,8 +8,8 @@
  *
  * That order matters, because an app *moves* an item by a put of one key and a delete of another.
  * If Ada's delete reached the mailbox without her put, Ben would lose the item. So a delete waits
- * for each put that may be its move. Only when the mailbox is full may a delete get ahead, in order to make
- * space (see `#freeSpace`).
+ * for each put that may be its move. Only when the mailbox is full may a delete get ahead, in order
+ * to make space (see `#freeSpace`).
  *
  * A *place* identifies an entry by its ring position. A segment's entry is *live* until a later
  * segment replaces it, and is *garbage* after that. The relay cannot read the entries, so the

@@ -65,7 +65,7 @@ export function liveValue<State extends Known, Row, Fault>(
 function unavailable(): StoreError {
   return new StoreError(
     'ERR_NOT_KNOWN_YET',
-    'This device is offline, and has never read this list or entry. ' +
-      'It is shown once the device is online. You can put entries meanwhile.'
+    'This device is offline or new in its group, and has never read this list or entry. ' +
+      'It is shown once it has arrived. You can put entries meanwhile.'
   )
 }

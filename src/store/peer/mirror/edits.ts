@@ -346,7 +346,7 @@ function shownIn(mirror: Mirror, name: string, edit: PendingEdit | undefined): S
   const { state, items, subject } = mirror
   const siblings = (edit?.item ?? items.get(name))?.siblings
   const isLoaded = isLoadedIn(mirror, name)
-  const isAbsent = isLoaded && state?.isWhole === true
+  const isAbsent = isLoaded && state?.isWhole === true && state.isOrphaned !== true
   const { first } = subject
   const shown = siblings ?? []
   return {

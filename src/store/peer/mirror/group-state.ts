@@ -7,19 +7,7 @@ import type { GroupState } from '../../api/group.ts'
 import { untilStopped } from '../../engine/runtime/stop-reason.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 
-/**
- * Drops the fields that report the progress of a sync. A subscriber who has not asked for the
- * progress is then not called for its changes either.
- */
-export function withoutProgress(state: GroupState): GroupState {
-  const { firstSync: _firstSync, syncedAt: _syncedAt, ...rest } = state
-  return rest
-}
-
-export function groupState(
-  engineLink: EngineLink,
-  select: (state: GroupState) => GroupState
-): Live<GroupState> {
+export function groupState(engineLink: EngineLink): Live<GroupState> {
   let latest: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
   let subscription: AbortSignal | undefined
   let notify: ((state: GroupState) => void) | undefined
@@ -27,8 +15,13 @@ export function groupState(
    * Keeps the same object while the state is equal, because React compares snapshots by identity.
    */
   const update = (state: GroupState = latest): GroupState => {
-    const selected = select(state)
-    if (JSON.stringify(selected) !== JSON.stringify(latest)) latest = selected
+    // The peer starts anew under a new link, and when the tab that ran it closes. This page goes
+    // on, so it is not told of a start again (`mailbox/member/mailbox-sync.ts`).
+    const isRestart = state.mailbox === 'checking' && (latest.mailbox ?? 'checking') !== 'checking'
+    const shown: GroupState = isRestart
+      ? { ...state, mailbox: 'syncing', isReceiving: true }
+      : state
+    if (JSON.stringify(shown) !== JSON.stringify(latest)) latest = shown
     return latest
   }
   const read = (): GroupState => update(engineLink.group())

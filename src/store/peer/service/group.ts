@@ -23,8 +23,8 @@ export function groupOf({ run, outbox, sync, mailboxes }: Lifecycle, isSaving = 
     isKnown: true,
     online: run.protocol.onlineMembers,
     isShared: unsent === 0 && holdersOf(run).areAllShared,
-    isReceiving: run.protocol.isCatchingUp || mailboxes?.isDownloading === true,
-    ...(mailboxes && {
+    isReceiving: run.protocol.isCatchingUp || mailboxes?.isReceiving === true,
+    ...(mailboxes?.areUnused === false && {
       mailbox: mailboxes.state,
       isInMailbox: unsent === 0 && mailboxes.haveOwnWrites
     }),

@@ -236,7 +236,9 @@ export class Lifecycle {
       startedEmpty: this.#started.startedEmpty,
       networkCut: this.#isCut
     })
-    return this.mailboxes ? { ...status, mailboxes: this.mailboxes.statuses } : status
+    return this.mailboxes?.areUnused === false
+      ? { ...status, mailboxes: this.mailboxes.statuses }
+      : status
   }
 
   /** Disconnects the peer from the network, or reconnects it. That also applies to later runs. */

@@ -12,10 +12,12 @@ import { isMemberRun, type Run } from '../../engine/driver/run.ts'
 import type { Handover } from '../../mailbox/member/handover.ts'
 import type { Mailboxes } from '../../mailbox/member/mailboxes.ts'
 import type { MemberCode } from './member-code.ts'
+import { watchArrival } from './newcomer.ts'
 
 export class MailboxStart {
   readonly #handover: Handover | undefined
   #mailboxes: Mailboxes | undefined
+  #hasStarted = false
 
   constructor(handover: Handover | undefined) {
     this.#handover = handover
@@ -45,15 +47,19 @@ export class MailboxStart {
   }
 
   /**
-   * Starts the mailboxes once, if this run of the peer uses any. `memberCode` is the separately
-   * loaded script with the code that only members need, which includes the mailboxes.
+   * Starts the mailboxes once, if this run of the peer uses any, and a newcomer's wait for them.
+   * `memberCode` is the separately loaded script with the code that only members need, which
+   * includes the mailboxes.
    */
   start(
     run: Run,
     memberCode: MemberCode | undefined
   ): { run: Run; mailboxes: Mailboxes | undefined } {
-    if (run.options.mailbox && !run.isFrozen && isMemberRun(run))
-      this.#mailboxes ??= memberCode?.startMailboxes?.(run, this.#handover)
+    if (!this.#hasStarted && !run.isFrozen && isMemberRun(run)) {
+      if (run.options.mailbox) this.#mailboxes = memberCode?.startMailboxes?.(run, this.#handover)
+      watchArrival(run, this.#mailboxes)
+    }
+    this.#hasStarted = true
     const mailboxes = this.#mailboxes
     if (mailboxes === undefined) return { run, mailboxes }
     // A run's `seal` is the key that authenticates the contexts which callers get. On a first

@@ -346,7 +346,7 @@ export function serviceOf(peer: Lifecycle) {
       if (peer.mailboxes === undefined)
         throw new StoreError(
           'ERR_OPTIONS',
-          'This peer has no mailbox. Start it with mailbox: true.'
+          'This peer has no mailbox. Start it with an invite, and without mailbox: false.'
         )
       await peer.mailboxes.setErased(isErased)
     },

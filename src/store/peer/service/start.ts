@@ -235,6 +235,8 @@ async function firstContact(
   if (protocol.isFullReplica || meetsAtRelays(options)) {
     if (!hasMetOthers && protocol.keys === 0)
       await Promise.all([firstCaughtUp(run), mailboxes?.firstDownloaded(options.timeoutMs)])
+    // An empty step lets a newcomer find that her wait is over, before the app's first read.
+    if (protocol.isNewcomer) run.driver.step(() => undefined)
   } else if (isNewcomer) await firstReadable(run)
   else if (options.join.length > 0 && protocol.isOnlyOwner) await firstMet(run)
 }

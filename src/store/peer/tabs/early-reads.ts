@@ -136,12 +136,13 @@ export class EarlyReads {
   }
 
   /**
-   * True for an empty full replica that has met nobody, and has not created its group. A key that
-   * is missing on such a device may well exist in the group. So the read is left to the peer, which
-   * waits for the first download (`firstContact` in `../service/start.ts`).
+   * True for a full replica that waits for its group's data, or that is empty, has met nobody, and
+   * has not created its group. A key that is missing on such a device may well exist in the group.
+   * So the read is left to the peer (`firstContact` in `../service/start.ts`).
    */
   async #isNewcomer(): Promise<boolean> {
     const { fullReplica, stateCopy } = this.run
+    if (fullReplica?.isNewcomer === true) return true
     if (fullReplica === undefined || fullReplica.isFounder || stateCopy.members.length > 1)
       return false
     for await (const _row of this.#rows.scan({ prefix: prefixes.row, limit: 1 })) return false

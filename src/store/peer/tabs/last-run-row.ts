@@ -66,7 +66,9 @@ export function lastRunRow(
     mirror: stateCopy,
     seal: [seal.tag, [...seal.key]],
     ...(readable && { readable }),
-    ...(protocol.isFullReplica && { fullReplica: { isFounder: options.founder } }),
+    ...(protocol.isFullReplica && {
+      fullReplica: { isFounder: options.founder, isNewcomer: protocol.isNewcomer }
+    }),
     tombstoneGraceMs: protocol.tombstoneGraceMs
   }
   return { type: 'put', key: lastRunKey, value: utf8(JSON.stringify(row)) }

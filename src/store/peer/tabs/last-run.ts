@@ -25,8 +25,9 @@ export interface LastRun {
   /**
    * Present only if the peer was a *full replica*, which stores every key of its cluster.
    * `isFounder` is the peer's option `founder`, which says that it began the cluster.
+   * `isNewcomer` is true if the peer was still waiting for its group's data.
    */
-  readonly fullReplica?: { readonly isFounder: boolean } | undefined
+  readonly fullReplica?: { readonly isFounder: boolean; readonly isNewcomer?: boolean } | undefined
 }
 
 export interface LastRunRow extends Pick<LastRun, 'fullReplica'> {

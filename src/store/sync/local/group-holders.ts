@@ -17,13 +17,18 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
 import type { SyncState } from '../../api/sync.ts'
 import { hasServers, servingServers } from '../../engine/driver/servers.ts'
+import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import type { Holders } from './holders.ts'
+
+type WaysToOthers = Pick<CheckedPeerOptions, 'relays' | 'join' | 'lan'>
 
 export class GroupHolders implements Holders {
   readonly #peer: MemberPeer
+  readonly #options: WaysToOthers
 
-  constructor(peer: MemberPeer) {
+  constructor(peer: MemberPeer, options: WaysToOthers) {
     this.#peer = peer
+    this.#options = options
   }
 
   get areAllShared(): boolean {
@@ -63,14 +68,18 @@ export class GroupHolders implements Holders {
   }
 
   /**
-   * Returns a check to poll. It is true once the writes made so far have reached a server, or if
-   * this peer is a server itself, or the cluster has none. `exceptedName` is a key that the caller
+   * Returns a check to poll. It is true once the writes made so far have reached a server if one
+   * is known, and otherwise another member or a mailbox. `exceptedName` is a key that the caller
    * does not wait for, as a string (`toMapKey`). If only that key has unsent writes, the check is
    * true at once.
    */
   checkOfSent(exceptedName: string | undefined): () => boolean {
     const areOnServer = this.#peer.unshared.checkOfServers(exceptedName)
-    return () => this.#isServer || !this.#hasServers || areOnServer()
+    const areAtOthers = this.#peer.unshared.checkOfOthers(exceptedName)
+    return () => {
+      if (!this.#isServer && this.#hasServers) return areOnServer()
+      return !this.#sendsToOthers || areAtOthers()
+    }
   }
 
   /**
@@ -104,6 +113,17 @@ export class GroupHolders implements Holders {
    */
   beforeLeaving(): void {
     this.#peer.transfer.keepsCopies = true
+  }
+
+  /**
+   * False if a write is at its goal on this peer: on a peer that has no way to any other, and on a
+   * server outside a group. A script with a folder is a server too, but nobody in its group gets
+   * its writes once it has ended.
+   */
+  get #sendsToOthers(): boolean {
+    const { relays, join, lan } = this.#options
+    if (relays.length > 0) return true
+    return !this.#isServer && (lan || join.length > 0 || this.#peer.view.size > 1)
   }
 
   get #isServer(): boolean {

@@ -38,7 +38,7 @@ export interface Holders {
   laggingKeys(scope: KeyScope): Iterable<readonly [Uint8Array, SyncState]>
   /**
    * Returns a function for `sent()` to poll. The function returns true once a server has every
-   * write that was delivered before this call, or if the cluster has no server to wait for.
+   * write that was delivered before this call, or without a server another member or a mailbox.
    * `exceptedName` names a key whose writes the caller does not wait for.
    */
   checkOfSent(exceptedName: string | undefined): () => boolean

@@ -153,6 +153,8 @@ export class LocalView {
 
   /** What is known of a key, without the network. `undefined` if that is nothing. */
   async find(key: Uint8Array): Promise<KnownKey | undefined> {
+    // This is taken before the disk is read, because the group's data may arrive meanwhile.
+    const { isNewcomer } = this.#dependencies.protocol
     // A key in a complete span is absent if it has no row, but only if the disk could be read.
     const orAbsent = (found: WholeRecord | undefined): WholeRecord | undefined =>
       found ?? (this.cache.isInCompleteSpan(key) ? emptyRecord : undefined)
@@ -163,13 +165,10 @@ export class LocalView {
     // A watch may have learned the key during that read.
     const confirmed =
       this.#inMemory(key) ?? stored ?? (this.overlay.has(key) ? emptyRecord : undefined)
-    return (
-      confirmed && {
-        record: this.stored.shown(key, confirmed),
-        confirmed,
-        isCurrent: this.isCurrent(key)
-      }
-    )
+    if (confirmed === undefined) return undefined
+    const record = this.stored.shown(key, confirmed)
+    if (isNewcomer && record.siblings.length === 0) return undefined
+    return { record, confirmed, isCurrent: this.isCurrent(key) }
   }
 
   /** True while a watch keeps the key up to date, also if it is absent. */

@@ -24,7 +24,7 @@ type Dependencies = Pick<Run, 'ringPeer' | 'options'>
  */
 export function holdersOf({ ringPeer, options }: Dependencies): Holders {
   return ringPeer.member !== undefined && isFullyReplicated(options) && options.weight > 0
-    ? new GroupHolders(ringPeer.member)
+    ? new GroupHolders(ringPeer.member, options)
     : new RingHolders(ringPeer)
 }
 

@@ -5,7 +5,7 @@
  *
  * Leaving the outbox is not always enough. A peer with a full replica acknowledges its own writes
  * as soon as they are on its own disk. So a second phase waits until those writes have reached a
- * server (`../local/holders.ts`).
+ * server, or without one another member or a mailbox (`../local/holders.ts`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -54,8 +54,8 @@ export interface NotAwaited {
 
 /**
  * Waits in two phases: until the outbox has sent the writes, and then until the replica's copies
- * are on a server too. With `mustBeShared`, it also waits until another member has every write that
- * the outbox is done with.
+ * are on another peer too. With `mustBeShared`, it also waits until another member has every write
+ * that the outbox is done with.
  */
 export async function untilSent(
   peer: SendingPeer,

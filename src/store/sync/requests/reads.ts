@@ -73,15 +73,13 @@ export class Reads {
     const r = isQuorumExplicit ? asked.r : this.quorum(key, asked.r)
     const request = r === asked.r ? asked : { ...asked, r }
     if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
-    if (!(await this.canAsk(key, request.r, isQuorumExplicit))) {
+    // A newcomer's replica would answer as an owner, and call a key absent that has yet to arrive.
+    const isUnknownToNewcomer =
+      this.#dependencies.protocol.isNewcomer && (await this.#view.find(key)) === undefined
+    if (isUnknownToNewcomer || !(await this.canAsk(key, request.r, isQuorumExplicit))) {
       const unasked = this.#unasked(key, request.r)
       const local = isQuorumExplicit ? undefined : await this.#fromLocalView(key, unasked)
-      const { protocol, connectivity, options } = this.#dependencies
-      // A device that knows that it is offline does not keep its user waiting for a connection.
-      // `isOffline` says more than `isDisconnected`: the network is gone, or no dial is promising.
-      const isWaitingPointless =
-        protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
-      if (local !== undefined || isWaitingPointless)
+      if (local !== undefined || this.#isWaitingPointless)
         return local ?? { ...unasked, from: 'kept', confirmed: emptyRecord }
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the
@@ -272,6 +270,17 @@ export class Reads {
       confirmed,
       record: this.#view.stored.shown(key, confirmed)
     }
+  }
+
+  /**
+   * A device that knows that it is offline does not keep its user waiting for a connection.
+   * `isOffline` says more than `isDisconnected`: the network is gone, or no dial is promising.
+   */
+  get #isWaitingPointless(): boolean {
+    const { protocol, connectivity, options } = this.#dependencies
+    return (
+      protocol.hasMetNobody || protocol.isNewcomer || (!options.durable && connectivity.isOffline)
+    )
   }
 
   /** True when this peer alone meets the read quorum. */

@@ -143,7 +143,7 @@ const mergeFirst =
   'merge these, write the result with details.context, and read again.'
 const notKnownYet =
   'Whether this key has a value is not known yet: ' +
-  'its owners cannot be reached, and this peer keeps no copy of it. ' +
+  "its owners cannot be reached or its group's data has not arrived, and this peer keeps no copy of it. " +
   'Show that it is loading, and try again. ' +
   'Or put without a context, which writes beside whatever is there ' +
   '(with w: 1 where only this peer is left).'

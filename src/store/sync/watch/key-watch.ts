@@ -141,6 +141,11 @@ export class KeyWatch implements ViewWatch {
     this.#wakeReaders()
   }
 
+  /** A key that was unknown to a newcomer may now be known to be absent, which no notice tells. */
+  firstSyncChanged(): void {
+    this.#invalidated.set()
+  }
+
   async reopened(): Promise<void> {
     this.#invalidated.set()
     this.#items.refresh(this.#dependencies.key)
@@ -209,12 +214,13 @@ export class KeyWatch implements ViewWatch {
 
   /**
    * The first patch waits for the disk, and briefly for the owners. If nothing is known of the key,
-   * that patch is sent only while the device is offline.
+   * that patch is sent only while the device is offline or a newcomer, so that no answer is near.
    */
   #maySendFirstPatch(isOffline: boolean): boolean {
     const awaitsOwners = this.#cancelFirstWait !== undefined && !isOffline
     const isTooEarly = this.#from === 'kept' && (!this.#isLoaded || awaitsOwners)
-    return !isTooEarly && (this.#isKnown || isOffline)
+    const { isNewcomer } = this.#dependencies.peer.run.protocol
+    return !isTooEarly && (this.#isKnown || isOffline || isNewcomer)
   }
 
   async #load(): Promise<void> {
@@ -308,9 +314,10 @@ export class KeyWatch implements ViewWatch {
    * this watch has shown is not used yet, or the user would see the value go back.
    */
   #usableList(): ListWatch | undefined {
-    const { key } = this.#dependencies
+    const { key, peer } = this.#dependencies
     const list = this.#dependencies.list()
-    if (list === undefined) return undefined
+    // A newcomer's list does not tell that an item is absent.
+    if (list === undefined || peer.run.protocol.isNewcomer) return undefined
     // If the key is being copied from a watch of the whole list, that goes on even while the list's
     // feed has fallen behind.
     if (list === this.#sourceList)

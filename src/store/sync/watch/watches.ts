@@ -186,6 +186,7 @@ export class Watches {
     })
     this.#peer.run.protocol.onFirstSyncChange(() => {
       for (const { watch } of this.#lists.values()) watch.connectionChanged()
+      for (const { watch } of this.#keys.values()) watch.firstSyncChanged()
     })
   }
 

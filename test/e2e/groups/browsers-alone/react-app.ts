@@ -18,7 +18,7 @@ function App(): ReactElement {
   )
   const likes = peer?.collection('likes', { of: counter() })
   const { entries } = useEntries(likes)
-  const { online, isShared, firstSync, mailbox, isInMailbox } = useGroup(peer, { progress: true })
+  const { online, isShared, firstSync, mailbox, isInMailbox } = useGroup(peer)
   const visitors = usePresence(peer, 'lobby', { name })
   const { doc, isLoaded } = useDoc(peer, ['notes', 'soup'])
   const [text, setText] = useState('')

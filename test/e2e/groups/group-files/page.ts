@@ -111,7 +111,7 @@ async function lookAt(names: readonly string[]): Promise<readonly string[]> {
 async function sweep(): Promise<void> {
   await using peer = await synced()
   const hasAll = ({ firstSync }: GroupState) => firstSync === 'complete'
-  await until(peer.group({ progress: true }), hasAll, never)
+  await until(peer.group(), hasAll, never)
   await groups.files.of(peer).checkSwitchOff(peer.status().mailboxes?.[0]?.url ?? '')
 }
 

@@ -54,7 +54,7 @@ test('a viewer follows the group, keeps its data offline, and is refused every w
   await ada.put('cart', null, 'tea')
   await reads(vera, 'cart', 'tea')
   await until(() => shown.getText().toJSON() === 'Hello')
-  await until(() => vera.group({ progress: true }).snapshot().firstSync === 'complete')
+  await until(() => vera.group().snapshot().firstSync === 'complete')
 
   for (const write of [
     () => vera.put('cart', null, 'jam'),

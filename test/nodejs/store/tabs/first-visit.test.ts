@@ -161,9 +161,7 @@ test('the rows cross the network once, also while a friend is online', async () 
   const ben = await opening
   const early = downloadsAmong(answers)
   await loadEngine()
-  await eventually(() =>
-    expect(ada.group({ progress: true }).snapshot().firstSync).toBe('complete')
-  )
+  await eventually(() => expect(ada.group().snapshot().firstSync).toBe('complete'))
   await synced(ben)
   expect(early.length).toBeGreaterThan(1)
   expect(downloadsAmong(answers)).toEqual([...new Set(early)])

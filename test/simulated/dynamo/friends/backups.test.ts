@@ -5,7 +5,7 @@ import { collected } from '../../../setup/collected.ts'
 import { threeFriends } from '../../../setup/groups/visiting-group.ts'
 
 const backupOf = async (peer: Peer) => Buffer.concat(await collected(peer.export()))
-const firstSyncOf = async (peer: Peer) => peer.group({ progress: true }).snapshot().firstSync
+const firstSyncOf = async (peer: Peer) => peer.group().snapshot().firstSync
 
 test.each([
   { hasMetAda: false, firstSync: 'none' },

@@ -17,8 +17,7 @@ const minuteMs = 60_000
 const items = 30
 const lists = 30
 
-const progressOf = (friend: Friend) =>
-  friend.ask(async peer => peer.group({ progress: true }).snapshot())
+const progressOf = (friend: Friend) => friend.ask(async peer => peer.group().snapshot())
 
 /** What her group, her screen and a fresh read say. */
 async function claimsOf(friend: Friend) {
@@ -63,12 +62,12 @@ async function founded() {
   return { cluster, ada, ben, cy, dee, meet, meetAdaBriefly, reload }
 }
 
-test('a peer that has met nobody says so only when asked, and calls its lists whole', async () => {
+test('a peer that has joined by no link and met nobody says so, and calls its lists whole', async () => {
   const { ben, reload } = await founded()
   await reload(ben)
   expect(await claimsOf(ben)).toEqual(['none', true, true])
   expect(await progressOf(ben)).not.toHaveProperty('syncedAt')
-  expect(await ben.group()).not.toHaveProperty('firstSync')
+  expect(await ben.ask(async peer => peer.group({ progress: true }) === peer.group())).toBe(true)
 })
 
 test('a first download that is cut short is not whole until it ends, also after a reload', async () => {
@@ -165,7 +164,7 @@ test('no tab calls a part whole, not even before its peer runs', async () => {
       listOf(peer)
         .live()
         .subscribe(({ isWhole }) => claims.push(isWhole))
-      const progress = peer.group({ progress: true })
+      const progress = peer.group()
       progress.subscribe(() => undefined)
       return progress
     })
@@ -246,6 +245,6 @@ test('friends who met before their first write stay whole when a later exchange 
   await group.visit([ben], peer => peer.put('second', null, 'of Ben'))
   cluster.withholds = ({ message }) => message.type === 'handoff'
   await group.meet(ada, ben)
-  const state = await group.visit([ada], async peer => peer.group({ progress: true }).snapshot())
+  const state = await group.visit([ada], async peer => peer.group().snapshot())
   expect(state.firstSync).toBe('complete')
 })

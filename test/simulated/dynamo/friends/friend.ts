@@ -86,6 +86,7 @@ export class Friend {
     const others = online.filter(other => other !== this).map(({ id }) => id)
     const { state, warnings } = await this.ask(async peer => peer.status())
     const votes = await this.ask(peer => votesOf(peer).get('beach'))
+    const { firstSync: _firstSync, syncedAt: _syncedAt, ...group } = await this.group()
     const checks = {
       READ: [await this.ask(peer => listOf(peer).keys()), this.expectedIds],
       SCREEN: [
@@ -94,7 +95,7 @@ export class Friend {
       ],
       COUNT: [votes.value ?? 0, this.#idsOf('vote').length],
       GROUP: [
-        await this.group(),
+        group,
         { isKnown: true, online: others.sort(), isShared: !this.hasUnshared, isReceiving: false }
       ],
       STATUS: [

@@ -68,7 +68,7 @@ test('sent() does not wait for the key that it is told to leave out', async () =
   expect(await cluster.runUntil(await beginSent(ada, { except: 'draft' }))).toBe(false)
 })
 
-test('sent() waits for nobody in a group without a copy, or once its copy is evicted', async () => {
+test('sent() waits for a member in a group without a copy, or once its copy is evicted', async () => {
   const { cluster, ada, ben, copy } = await pairWithAbsentCopy()
   await ada.edit('add', 'map')
   const isSent = await beginSent(ada)
@@ -76,7 +76,10 @@ test('sent() waits for nobody in a group without a copy, or once its copy is evi
   expect(await cluster.runUntil(isSent)).toBe(true)
   ben.close()
   await ada.edit('add', 'rope')
-  expect(await cluster.runUntil(await beginSent(ada))).toBe(true)
+  const isRopeSent = await beginSent(ada)
+  expect(await cluster.runUntil(isRopeSent)).toBe(false)
+  await meet(cluster, ben)
+  expect(isRopeSent()).toBe(true)
 })
 
 test('a retry is durable only once the always-on copy has its write', async () => {

@@ -46,7 +46,7 @@ test('a quick look makes a member, and the mailbox stays whole for the next newc
   const dee = await quickLook(world, 'Dee', invite)
   expect(isJoining(dee.group)).toBe(false)
   const eve = await world.join('Eve', invite)
-  expect((await eve.open()).group({ progress: true }).snapshot().firstSync).toBe('complete')
+  expect((await eve.open()).group().snapshot().firstSync).toBe('complete')
   await remove(cy)
   await world.visit(ada, 'milk')
   expect(await world.visit(dee)).toEqual(['milk', 'tea'])

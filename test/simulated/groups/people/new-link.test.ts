@@ -59,7 +59,7 @@ test('a relabelled storage keeps its cluster time, and calls no edit sent', asyn
   const options = { ...ben.group.invite, ...relabelOptions(ben.group), storage: invite.cluster }
   relay.isAway = true
   const peer = await world.settled(ben.storages.restart(options))
-  expect(peer.group({ progress: true }).snapshot()).toMatchObject({
+  expect(peer.group().snapshot()).toMatchObject({
     isShared: false,
     isInMailbox: false,
     firstSync: 'complete'
@@ -140,11 +140,11 @@ test('a member fills the new mailbox without the owner, and her new edit goes fi
   const dee = world.newDevice()
   dee.add(ada.group.invite)
   const early = await world.arrive(dee)
-  expect(early.group({ progress: true }).snapshot().firstSync).toBe('partial')
+  expect(early.group().snapshot().firstSync).toBe('partial')
   expect((await world.settled(early.get(['the very last list', 'tea']))).texts).toEqual(['tea'])
   await world.closeAll(1000)
   await world.visit(ben)
-  expect((await world.arrive(dee)).group({ progress: true }).snapshot().firstSync).toBe('complete')
+  expect((await world.arrive(dee)).group().snapshot().firstSync).toBe('complete')
 })
 
 test('a first visit may take place under any link, since a record can move before it has a storage', async () => {

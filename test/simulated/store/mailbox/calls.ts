@@ -5,7 +5,7 @@ import { text, type Peer } from '../../../../src/entry/public.ts'
 
 export const items = (peer: Peer) => peer.collection('items', { of: text() })
 export const ids = (peer: Peer) => items(peer).keys()
-export const state = async (peer: Peer) => peer.group({ progress: true }).snapshot()
+export const state = async (peer: Peer) => peer.group().snapshot()
 
 export const numbered = (name: string, count: number): string[] =>
   Array.from({ length: count }, (_, number) => `${name}-${String(number).padStart(4, '0')}`)

@@ -40,14 +40,13 @@ test('edits that were made while the relay was away are siblings, and counts add
   expect(await group.visit([ada], state)).toMatchObject({ isInMailbox: true, isShared: true })
 })
 
-test('sent waits for a relay that is away only with the option shared', async () => {
+test('sent waits for a relay that is away also with the option shared', async () => {
   const { cluster, relay, ada } = mailboxGroup()
   relay.isAway = true
   cluster.start(ada)
   let isSent = false
   await cluster.ask(ada, async peer => {
     await peer.put('plan', null, 'beach')
-    await peer.sent()
     void peer.sent({ shared: true }).then(() => (isSent = true))
   })
   expect(await cluster.runUntil(() => isSent, 20_000)).toBe(false)

@@ -57,7 +57,7 @@ test('a move carries the state of the first sync over', async () => {
     relay.isAway = true
     const peer = await device.open(next)
     await settled(cluster, device.startMove(old, peer))
-    states.push(peer.group({ progress: true }).snapshot().firstSync)
+    states.push(peer.group().snapshot().firstSync)
     device.crash()
   }
   expect(states).toEqual(['none', 'complete'])

@@ -1,4 +1,4 @@
-/** The option `waitForGroup` of a document, in a group with a mailbox. */
+/** When a document is caught up, in a group with a mailbox. */
 import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
@@ -18,13 +18,7 @@ test('a returning member is caught up only with the news of the mailbox, unless 
       [friend],
       async peer => {
         const doc = new Doc()
-        const note = new DocSync(
-          peer,
-          'notes',
-          doc,
-          { waitForGroup: true },
-          { ...realEnvironment, schedule }
-        )
+        const note = new DocSync(peer, 'notes', doc, {}, { ...realEnvironment, schedule })
         await note.caughtUp()
         const found = doc.getText().toJSON()
         doc.getText().insert(found.length, line)
