@@ -29,8 +29,8 @@ export interface Clock {
   readonly isPartial: boolean
 }
 
-/** A put names this many of the writes that it has seen, so a shorter list has lost none. */
-const namedWritesMax = 8
+/** A put names at least this many of the writes that it has seen, so a shorter list has lost none. */
+const namedWritesMin = 7
 
 export function clockOfContext({ vector, loose }: CausalContext): Clock {
   const entries = [...vector].map(([actor, entry]) => {
@@ -50,7 +50,7 @@ export function clockOfSibling(record: StoredRecord<Sized>, sibling: Sibling<Siz
   // The list also has markers, such as that of an expiry. No context covers their dots.
   const past = sibling.superseded.map(({ dot }) => dot).filter(dot => covers(record.context, dot))
   const named = clockOfContext(withDots(emptyContext, [...past, sibling.dot]))
-  if (sibling.superseded.length < namedWritesMax) return named
+  if (sibling.superseded.length < namedWritesMin) return named
   // A gap may now be a write that was seen and forgotten. Only another sibling is surely unseen.
   const entries = named.entries.map(({ actor, counter }) => ({
     actor,

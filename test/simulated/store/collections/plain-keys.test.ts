@@ -1,10 +1,11 @@
 /**
  * An entry is an item of its collection's list. But the preview stored it under the plain key
- * `NAME:ID`, and an id that fits only into such a key stays there.
+ * `NAME:ID`, and an id that fits only into such a key stays there. No list shows such an entry, so it
+ * can be read and deleted, but takes no write.
  */
 import { expect, test } from 'vitest'
 import { keyBytesMax } from '../../../../src/dynamo/core/limits.ts'
-import { counter, encrypted, json, type CollectionOptions } from '../../../../src/entry/public.ts'
+import { json, type CollectionOptions } from '../../../../src/entry/public.ts'
 import { ada, clusterOf } from '../../../setup/dynamo/cast.ts'
 
 type Cart = readonly string[]
@@ -20,18 +21,14 @@ test.each([
   await cluster.ask(ada, async peer => {
     const carts = peer.collection('cart', cartOptions)
     await peer.put(`cart:${id}`, null, '["milk"]')
-    await carts.update(id, (cart = []) => [...cart, 'tea'])
+    const code = id === '' ? 'ERR_KEY_EMPTY' : 'ERR_KEY_TOO_LARGE'
+    await expect(carts.update(id, () => ['tea'])).rejects.toMatchObject({ code, outcome: 'none' })
     for await (const { value, context } of carts.watch(id)) {
-      expect(value).toEqual(['milk', 'tea'])
+      expect(value).toEqual(['milk'])
       await carts.delete(id, context)
       break
     }
     expect((await peer.get(`cart:${id}`)).texts).toEqual([])
-    const likes = peer.collection('like', {
-      of: encrypted(counter(), [{ id: 'a', key: new Uint8Array(32).fill(7) }])
-    })
-    await likes.put(id, 1)
-    expect((await likes.get(id)).value).toBe(1)
   })
 })
 
