@@ -40,7 +40,8 @@ test('a device that has imported a backup is complete, and so is whoever syncs w
 
 test('a newcomer who has met nobody gets a backup only if she allows an incomplete one', async () => {
   const { group, options, invite } = mailboxGroup()
-  await group.visit([invite({ ...options, invited: true })], async peer => {
+  const invited = { ...options, invited: true }
+  await group.visit([invite(invited)], async peer => {
     await expect(collected(peer.export())).rejects.toMatchObject({
       code: 'ERR_BACKUP_INCOMPLETE'
     })
