@@ -121,8 +121,11 @@ export function serveUsersOn(
       case 'erase':
         return erase(order)
       case 'sweep':
-        if (await isErased(user, majorityOf(peer).read))
+        if (await isErased(user, majorityOf(peer).read)) {
           await new UserData(dependencies, user, entries).erase()
+          // The erasure's report, which names her teams, was stored after the first compaction.
+          await entryLocks.purgeDisks()
+        }
         return undefined
       case 'readmit':
         return readmit(user)

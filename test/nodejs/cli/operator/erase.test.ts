@@ -127,6 +127,10 @@ test('the command erases a user down to the bytes, and his offline device brings
 
   mesh.attach(server)
   await when(ben.login(), login => login === 'ended')
+  // The command's report names the team, and leaves the disk with the next compaction.
+  const words = (await wordsIn(data)).filter(word => word !== 'diary')
+  expect(words).toEqual(['note', 'of another', 'receipt'])
+  await ok('compact')
   expect(await wordsIn(data)).toEqual(['note', 'of another', 'receipt'])
   await draftsOf(mesh.peer, `${user}a`).clear()
   expect(await kindsNamingUser(mesh.peer)).toEqual([
