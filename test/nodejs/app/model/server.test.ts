@@ -211,10 +211,10 @@ test('what the typed value hides is judged too', async () => {
     expect(await outcomeOf(ada.put(key, null, earlier))).toMatch(
       /^The id of the entry|no shared text/
     )
-  for (const other of [`${list}:archive`, `${list}/x`])
-    expect(await outcomeOf(ben.put([other, '1'], null, earlier))).toBe(
-      'You may not add an entry here.'
-    )
+  expect(await outcomeOf(ben.put([`${list}:archive`, '1'], null, earlier))).toBe(
+    'You may not add an entry here.'
+  )
+  expect(await outcomeOf(ben.put([`${list}/x`, '1'], null, earlier))).toBe('ERR_FORBIDDEN')
 })
 
 test('a codec has its schema, and what the server cannot read has its bound on bytes', async () => {
