@@ -27,7 +27,10 @@ export async function serveFriendsPage(
     ['http://localhost:4310', relayUrl],
     // A script that is loaded on demand must not import the page's own, which would then deadlock.
     ['start().catch', 'await $&'],
-    ['openGroups()', `openGroups(${JSON.stringify(options)})`],
+    [
+      "openGroups({ name: 'friends' })",
+      `openGroups(${JSON.stringify({ name: 'friends', ...options })})`
+    ],
     [
       'const items =',
       'Object.assign(globalThis, { peer, groups, inviteLink })\n$& globalThis.items ='

@@ -107,7 +107,11 @@ test(
       }
       const started = await startMachine(options, change => hooked.add(change), start)
       // A killed machine has not finished its backup, which its stop reports.
-      const kill = () => started.mesh.peer.stop().then(started.mesh.stop).catch(() => undefined)
+      const kill = () =>
+        started.mesh.peer
+          .stop()
+          .then(started.mesh.stop)
+          .catch(() => undefined)
       onTestFinished(kill)
       started.mesh.attach(at.server)
       return { ...started, kill }

@@ -106,7 +106,7 @@ test('two users and a public page: each has only what is theirs, one is revoked 
       })
     )
   )
-  for (const visitor of visitors) onTestFinished(() => visitor.stop())
+  for (const visitor of visitors) onTestFinished(() => visitor.stop({ discard: true }))
   const [ann, bob, guest] = visitors as [Peer, Peer, Peer]
   for (const visitor of visitors)
     await until(visitor, () => visitor.status().connections.length > 0)

@@ -19,7 +19,7 @@ exported 2 entries
 $ dynamesh import may.csv --list expenses --id No. --rename What=title --skip Shop --model model.ts --data data
 dynamesh import: may.csv, line 4: "1.250" in the column "Euros" is ambiguous: 1.250 or 1250; say which with --decimal point or --decimal comma. Nothing was written. [ERR_VALUE_TYPE]
 `
-const lastStep = `$ dynamesh import rows.json --list expenses --model model.ts --data data
+const lastStep = `$ dynamesh import rows.json --list expenses --fill-defaults --model model.ts --data data
 ~ ["expenses","paint"]  paid: false -> true
 Change 1 entry? [y/N]
 1 added, 1 changed, 0 unchanged
