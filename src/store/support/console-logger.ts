@@ -5,7 +5,6 @@ const printing =
   (message: string, details?: Readonly<Record<string, unknown>>): void => {
     const text = `dynamesh: ${message} ${JSON.stringify(details) ?? ''}`.trimEnd()
     // Another peer may have chosen a part of the text, and must not steer a terminal with it.
-    // oxlint-disable-next-line no-console -- Nobody else would learn of the failure.
     console[level](text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' '))
   }
 
