@@ -153,7 +153,8 @@ async function group(): Promise<Group> {
 async function openScreen() {
   const { id, isReadOnly } = await group()
   const peer = await groups.open(id)
-  const [state, members] = [peer.group(), groups.people.of(peer)]
+  // The last release reports `firstSync` only with this option.
+  const [state, members] = [peer.group({ progress: true }), groups.people.of(peer)]
   for (const live of [state, members]) live.subscribe(() => wake())
   peer.stopped().subscribe(reason => {
     if (reason === undefined || isLeaving) return
