@@ -90,6 +90,7 @@ export const tabFunctions = {
       storage,
       tabs: 'each',
       settleMs: 0,
+      weight: 1,
       ...(isLogged && { logger })
     })
     started.addEventListener('error', ({ detail }) =>
