@@ -7,13 +7,13 @@ import { urlOf } from '../../../store/support/text.ts'
 import type { JoinGroupOptions } from '../../api/groups.ts'
 import type { GroupRecord } from './group-records.ts'
 
-const loopbackHosts = ['localhost', '127.0.0.1', '[::1]']
+const loopbackHost = /^((.+\.)?localhost|127\.0\.0\.1|\[::1\])$/
 
 /** The site's own host has served the page, so a relay there learns nothing new. */
 function isOnOwnHost(relay: string): boolean {
   const host = urlOf(relay)?.hostname ?? ''
   const own = location.hostname
-  return host === own || [host, own].every(each => loopbackHosts.includes(each))
+  return host === own || [host, own].every(each => loopbackHost.test(each))
 }
 
 const askInDialog = (relays: readonly string[]): boolean =>
