@@ -443,3 +443,5 @@ export const keyFilterChangesMax = 262_144
  * oldest are forgotten.
  */
 export const indeterminateEditsMax = 256
+/** Rows compacted in one step. */
+export const reclaimStretchRows = 16_384

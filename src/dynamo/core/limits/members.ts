@@ -223,8 +223,6 @@ export const inspectionsMax = 4
 export const timedRequestsMax = 16_384
 /** Dropped rows that trigger a compaction; fewer are not worth the work. */
 export const reclaimAfterRows = 4096
-/** Rows compacted in one step. */
-export const reclaimStretchRows = 16_384
 /**
  * Target for the 99th percentile of a request's wait for this replica, in milliseconds; past it
  * less background work (handoff, moves, repair) is started.

@@ -112,6 +112,16 @@ export class Protocol {
     return this.#peer.member?.firstSync.isNewcomer === true
   }
 
+  /** How far the first sync has come, whether or not this peer is still a newcomer. */
+  get firstSyncState(): GroupState['firstSync'] {
+    return this.#peer.member?.firstSync.state
+  }
+
+  /** Ends a newcomer's wait for the group's data. */
+  noteArrival(): void {
+    this.#driver.step(() => this.#peer.member?.firstSync.arrived())
+  }
+
   /**
    * True for a full replica whose lists may lack any item: it is a newcomer, or its first download
    * has begun and not ended.

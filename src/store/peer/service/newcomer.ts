@@ -15,16 +15,16 @@ import type { Mailboxes } from '../../mailbox/member/mailboxes.ts'
 
 /** Checks after each step of the protocol, for as long as the peer is a newcomer. */
 export function watchArrival(run: MemberRun, mailboxes: Mailboxes | undefined): void {
-  const { driver, ringPeer } = run
+  const { driver, protocol } = run
   const check = (): void => {
-    if (!ringPeer.firstSync.isNewcomer) driver.onStepped.delete(check)
-    else if (hasArrived(run, mailboxes)) driver.step(() => ringPeer.firstSync.arrived())
+    if (!protocol.isNewcomer) driver.onStepped.delete(check)
+    else if (hasArrived(run, mailboxes)) protocol.noteArrival()
   }
   driver.onStepped.add(check)
 }
 
 function hasArrived(run: MemberRun, mailboxes: Mailboxes | undefined): boolean {
-  const { state } = run.ringPeer.firstSync
+  const state = run.protocol.firstSyncState
   // The first member that he meets may be an empty newcomer too, so the mailbox is heard first.
   if (state === 'complete') return mailboxes?.isChecking !== true
   if (state === 'partial' || run.options.invited) return false

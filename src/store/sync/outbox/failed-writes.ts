@@ -206,7 +206,7 @@ export class FailedWrites {
     const error = refusalError(entry, state)
     metrics.count('outbox.refused')
     // If the app does not listen, the edit has left the user's screen without a word.
-    const level = events.hears('write:refused') ? 'warn' : 'error'
+    const level = events.hears('write:refused') ? 'info' : 'error'
     options.logger[level]?.('a write was refused after its call had resolved: see peer.refused()', {
       code: error.code
     })

@@ -28,7 +28,10 @@ async function visit(id: string, item?: string) {
   await until(live, known => known?.personOf(peer.peerId) !== undefined, never)
   if (item !== undefined) await itemsOf(peer).put(item, item)
   await untilSent(peer)
-  return { items: (await itemsOf(peer).entries()).entries.map(({ id }) => id), members: live.snapshot()?.members ?? [] }
+  return {
+    items: (await itemsOf(peer).entries()).entries.map(({ id }) => id),
+    members: live.snapshot()?.members ?? []
+  }
 }
 
 /** Until the next reload, each segment of this mailbox arrives with a wrong signature. */
