@@ -99,7 +99,7 @@ test.for([false, true])(
     const refusals = [warned, failed].map(
       ({ mock }) => mock.calls.filter(([line]) => String(line).includes('was refused')).length
     )
-    expect(refusals).toEqual(isListening ? [1, 0] : [0, 1])
+    expect(refusals).toEqual(isListening ? [0, 0] : [0, 1])
     await expect(peer.stop({ discard: false })).rejects.toMatchObject({ details: { refused: 1 } })
     await testing.stop()
   }

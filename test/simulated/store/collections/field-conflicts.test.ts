@@ -60,6 +60,8 @@ describe.each([
     const devices = await start()
     await devices.at(ada, peer => costs(peer).put('1', pizza))
     await devices.meet()
+    // Ada has listed the entries, so she can clear the list offline.
+    await devices.at(ada, peer => costs(peer).keys())
     devices.part()
     const end = async () => {
       await devices.meet()

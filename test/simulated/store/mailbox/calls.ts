@@ -4,7 +4,8 @@ import { prng } from '../../../../src/dynamo/core/prng.ts'
 import { text, type Peer } from '../../../../src/entry/public.ts'
 
 export const items = (peer: Peer) => peer.collection('items', { of: text() })
-export const ids = (peer: Peer) => items(peer).keys()
+/** The ids that the device has so far. `keys()` would reject while its download is partial. */
+export const ids = async (peer: Peer) => (await items(peer).entries()).entries.map(({ id }) => id)
 export const state = async (peer: Peer) => peer.group().snapshot()
 
 export const numbered = (name: string, count: number): string[] =>

@@ -4,6 +4,7 @@
  * The pages are the real formats. Siblings are kept as Dynamo keeps them: a write supersedes what it
  * has read.
  */
+import { unknownDot } from '../../../../src/dynamo/core/versions/dot.ts'
 import type { RequestId } from '../../../../src/dynamo/core/identifiers.ts'
 import assert from 'node:assert/strict'
 import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
@@ -451,7 +452,11 @@ class History {
       ...(yieldsTo ? rewriteMarkers(recordOf(device.writes), request, yieldsTo) : []),
       ...[...superseded].map(({ stored }) => stored.request)
     ]
-    const stored = { request, value, superseded: names.map(name => ({ request: name })) }
+    const stored = {
+      request,
+      value,
+      superseded: names.map(name => ({ request: name, dot: unknownDot }))
+    }
     const values = device.writes.filter(each => each.sibling.value !== undefined)
     const all = new Set(values.flatMap(each => [...(each.restated ?? [each])]))
     // A rewrite can name four writes. With more, it is an ordinary write.
