@@ -80,8 +80,11 @@ function pendingWorkOf(scene: VisitScene, friend: Friend): readonly Blocker[] {
   const found = [...pendingMailboxWork(scene, friend)]
   if (pages.length < device.tabs.length) found.push('has a page that does not open')
   if (openEdits.length > 0) found.push(`never ends the calls of ${namesOf(openEdits)}`)
-  if (sharingChecks.isAwaitingSent && (isCopyOnline || !scene.profile.hasAlwaysOnCopy))
-    found.push('never ends a call of sent()')
+  // `sent()` waits for the always-on copy. A group without one needs a member or a mailbox.
+  const canSend = scene.profile.hasAlwaysOnCopy
+    ? isCopyOnline
+    : others.length > 0 || pages.some(({ peer }) => peer.group().snapshot().isInMailbox === true)
+  if (sharingChecks.isAwaitingSent && canSend) found.push('never ends a call of sent()')
   if (isCopyOnline && keepsStaleLead(scene, device)) found.push('still takes her clock for ahead')
   for (const { peer } of pages) {
     const { online, isShared, isReceiving } = peer.group().snapshot()

@@ -44,7 +44,10 @@ export class SharingChecks {
     }
   }
 
-  /** Calls `sent()`, which waits for the always-on copy if the device has heard of one. */
+  /**
+   * Calls `sent()`. It waits for the always-on copy if the device has heard of one, and otherwise
+   * for another member or a mailbox.
+   */
   awaitSent(tab: AppTab): void {
     const page = tab.usablePage
     if (page === undefined || this.#awaitingSent.has(page)) return
@@ -52,8 +55,12 @@ export class SharingChecks {
     const knowsServer = page.peer
       .members()
       .some(({ durable, status }) => durable && status === 'up')
+    const knowsOthers = page.peer.members().length > 1
     const resolved = (): void => {
-      if (page.isAlive && knowsServer) this.#expectOnServer(edits, `${tab.name}'s sent() resolves`)
+      if (!page.isAlive) return
+      const claim = `${tab.name}'s sent() resolves`
+      if (knowsServer) this.#expectOnServer(edits, claim)
+      else if (knowsOthers) this.#expectShared(edits, claim)
     }
     const rejected = (error: unknown): void => {
       if (!isStoreError(error)) throw error
@@ -66,13 +73,22 @@ export class SharingChecks {
   #checkIsShared(tab: AppTab, page: Page): void {
     const { isKnown, isShared, isInMailbox } = page.peer.group().snapshot()
     if (!page.isAlive || !isKnown || !isShared) return
-    const { disks, relays } = this.#scene
-    this.#scene.count('checked: shared')
-    // An edit counts as shared if a relay has it (it is *posted*), or if a second disk has.
-    const unposted = this.#editsKnownTo(tab, page).filter(edit => !relays.posted.has(edit))
-    if (isInMailbox === true) this.#report(unposted, `${tab.name} says isInMailbox, and no relay`)
-    const unshared = unposted.filter(edit => disks.arrivalsOf(edit).size < 2)
-    this.#report(unshared, `${tab.name} says isShared, and no other member`)
+    const edits = this.#editsKnownTo(tab, page)
+    if (isInMailbox === true)
+      this.#report(this.#unposted(edits), `${tab.name} says isInMailbox, and no relay`)
+    this.#expectShared(edits, `${tab.name} says isShared`)
+  }
+
+  /** An edit counts as shared if a relay has it (it is *posted*), or if a second disk has. */
+  #expectShared(edits: readonly Edit[], claim: string): void {
+    const scene = this.#scene
+    scene.count('checked: shared')
+    const unshared = this.#unposted(edits).filter(edit => scene.disks.arrivalsOf(edit).size < 2)
+    this.#report(unshared, `${claim}, and no other member`)
+  }
+
+  #unposted(edits: readonly Edit[]): readonly Edit[] {
+    return edits.filter(edit => !this.#scene.relays.posted.has(edit))
   }
 
   #expectOnServer(edits: readonly Edit[], claim: string): void {
