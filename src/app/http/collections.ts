@@ -43,7 +43,7 @@ import { mustGrantKey, mustGrantList } from './login.ts'
 import { patched } from './merge-patch.ts'
 import { pageReply } from './pages.ts'
 import { contextReply, headerContextReply, jsonReply, type Reply } from './replies.ts'
-import { originsOf, withLongerExpiry } from './stale-expiry.ts'
+import { originsOf, originsOfWrite, withLongerExpiry } from './stale-expiry.ts'
 import { untyped } from './untyped.ts'
 import { decodableWeightOf, weightOf } from './weights.ts'
 import {
@@ -132,10 +132,16 @@ export async function putEntry(call: Call): Promise<Reply> {
       )
     )
     const expiresAt = Number.isFinite(options.expiresAt) ? options.expiresAt : undefined
-    const origins = options.expiresAt === undefined ? known.origins : undefined
+    // A PUT that names an expiry gives it a new origin, which only a read shows. The write is made,
+    // so a failure of that read must not fail the request.
+    const origins =
+      options.expiresAt === undefined
+        ? known.origins
+        : originsOfWrite(written, await storedSiblingsOf(call, key).catch(() => []))
+    const { outline, missedMs } = written
     return contextReply(
       plainWrite(written),
-      entryContextOf(key, { outline: written.outline, expiresAt, origins })
+      entryContextOf(key, { outline, expiresAt, origins, missedMs })
     )
   }
   // The other cases: a data type without a context, and a codec with or without one. Without a

@@ -32,24 +32,27 @@ export interface KnownEntry {
   readonly outline: string
   /** 0 or `undefined` if the entry does not expire. */
   readonly expiresAt: number | undefined
-  /** Tells one naming of that expiry from another. `undefined` if the client has just named it. */
-  readonly origins?: string | undefined
+  /** Tells one naming of that expiry from another. */
+  readonly origins: string
+  /** The expiry that others had named before the client's last PUT, and that she has not read. */
+  readonly missedMs?: number | undefined
 }
 
 export function entryContextOf(
   key: Uint8Array,
-  { outline, expiresAt = 0, origins = '?' }: KnownEntry
+  { outline, expiresAt = 0, origins, missedMs = 0 }: KnownEntry
 ): Uint8Array {
-  const text = `${toBase64Url(realEnvironment.randomBytes(9))} ${expiresAt} ${origins} ${outline}`
+  const nonce = toBase64Url(realEnvironment.randomBytes(9))
+  const text = `${nonce} ${expiresAt} ${origins} ${missedMs} ${outline}`
   return utf8(`${checksumOf(key, text)} ${text}`)
 }
 
 export function knownEntryIn(key: Uint8Array, header: string): KnownEntry {
   const decoded = textOf(fromBase64Url(header) ?? new Uint8Array()) ?? ''
-  const [, checksum, text = '', expiresAt, origins, outline = ''] =
-    /^(\S+) (\S+ (\d+) (\S*) (.+))$/s.exec(decoded) ?? []
+  const [, checksum, text = '', expiresAt, origins = '', missedMs, outline = ''] =
+    /^(\S+) (\S+ (\d+) (\S*) (\d+|Infinity) (.+))$/s.exec(decoded) ?? []
   if (checksum === checksumOf(key, text))
-    return { outline, expiresAt: Number(expiresAt), origins: origins === '?' ? undefined : origins }
+    return { outline, expiresAt: Number(expiresAt), origins, missedMs: Number(missedMs) }
   throw new StoreError(
     'ERR_CONTEXT_MALFORMED',
     'The Dynamesh-Context is not one of this entry. Read the entry, and send its context unchanged.'

@@ -341,3 +341,35 @@ test.each([false, true])('a stale PUT shortens no life (encrypted: %s)', async i
     }
   }
 })
+
+test("a PUT with an earlier PUT's context shortens only the life that its client has named", async () => {
+  const { send, items } = await shop()
+  const [sooner, soon, later] = [1, 2, 3].map(hours => Date.now() + hours * 3_600_000)
+  // Ben edits before her first PUT, or between the two. He names no expiry if none is given.
+  const cases = [
+    { first: Infinity, between: Infinity },
+    { first: later, between: later, expiresAt: later },
+    { before: Infinity, first: Infinity },
+    { before: later, first: later, expiresAt: later },
+    { before: soon, first: later, expiresAt: soon },
+    { first: Infinity, expiresAt: sooner },
+    { first: later, expiresAt: sooner }
+  ]
+  const results: object[] = []
+  for (const [at, each] of cases.entries()) {
+    const id = `${at}`
+    const entry = `/collections/items/entries/${id}`
+    const byBen = (title: string, expiresAt: number | undefined) =>
+      items.update(id, value => value && { ...value, title }, { expiresAt })
+    const put = (likes: number, expiresAt: number | undefined, { context }: Answer) =>
+      send('PUT', `${entry}?expiresAt=${expiresAt}`, JSON.stringify({ ...milk, likes }), context)
+    await items.put(id, milk, { expiresAt: soon })
+    const read = await send('GET', entry)
+    await byBen('Soy milk', each.before)
+    const first = await put(4, each.first, read)
+    await byBen('Oat milk', each.between)
+    expect((await put(5, sooner, first)).status).toBe(200)
+    results.push({ ...each, expiresAt: (await items.get(id)).expiresAt })
+  }
+  expect(results).toEqual(cases)
+})
