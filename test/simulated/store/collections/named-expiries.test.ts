@@ -359,3 +359,23 @@ describe.each(topologies)('in %s, Ben changes only the expiry beside a move', to
     }
   })
 })
+
+// This is a limit that Guarantees lists. Ben's naming changes nothing at the new key, because Ada's
+// lasts as long, so no repair records it there. Cleo's cut of Ada's origin then ends them both.
+test("Cleo's expiry ends a confirmation that a move with the same expiry has hidden", async () => {
+  const { cluster, devices, setOnline, shown, second, runTo } = await scene('a ring')
+  const [ada, ben, cleo] = devices
+  const name = (device: PeerId, id: string, expiresAt: number) =>
+    cluster.ask(device, peer => records(peer).update(id, () => ({ note: 'code' }), { expiresAt }))
+  await name(ada, '1', second(900))
+  await cluster.run(5000)
+  await setOnline(false, ben)
+  await name(ben, '1', Infinity)
+  await cluster.ask(ada, peer => moveEntry(records(peer), '1', { newId: '2', expiresAt: Infinity }))
+  await cluster.run(5000)
+  await setOnline(false, cleo)
+  await name(cleo, '2', second(200))
+  for (const device of [ben, cleo]) await setOnline(true, device)
+  await runTo(second(230))
+  expect([await shown('1'), await shown('2')]).toEqual([{}, {}])
+})

@@ -122,6 +122,14 @@ describe.each<[string, (value: Dish) => Act]>([
     expect((await after({ ...value, isDone: false })).value).toEqual(soup)
   })
 
+  // An undo with a copy of the old value makes the very same calls, and must not drop Ben's count.
+  test('takes back the count that has revived an entry only when it is repeated', async () => {
+    const { at, after } = await revivedBy({ amount: 4 })
+    const { value = expect.unreachable() } = await at(ada, read)
+    expect((await after({ ...value, amount: 3 })).value?.amount).toBe(4)
+    expect((await after({ ...value, amount: 3 })).value?.amount).toBe(3)
+  })
+
   const byBen = {
     title: 'Stew',
     amount: 5,
