@@ -23,6 +23,7 @@ import { projectFolder, readText } from '../../setup/project.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
 import { releasesFolder, type Expected, type StoredFolder } from '../../setup/releases/fixtures.ts'
 import { hintsOf, keysOf, stopAll, untilMet } from '../../setup/releases/servers.ts'
+import { saveAdditions } from './additions-samples.ts'
 import { saveDepot } from './depot-samples.ts'
 import { Draft } from './draft.ts'
 import { saveGroup, saveMailbox } from './group-samples.ts'
@@ -240,6 +241,7 @@ async function saveTicket(revoked: string): Promise<NonNullable<Expected['ticket
 await saveDepot(draft)
 await saveGroup(draft)
 await saveMailbox(draft)
+await saveAdditions(draft)
 const [browser, page] = await Promise.all([startBrowser(), serveDevicePage(scratch)])
 const [cluster] = await Promise.all([
   Device.open(browser, page).then(saveCluster),
