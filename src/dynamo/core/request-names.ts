@@ -13,6 +13,7 @@
  * - A *retry id*, which is a name with a fixed suffix in place of the CRC. It stands for that name
  *   whatever the value is, so the library can make one before it knows the value.
  */
+import { wordOfHex } from './bytes/bytes.ts'
 import { wordAsHex } from './bytes/bytes.ts'
 import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
@@ -47,12 +48,8 @@ export function isRetryId(id: string): boolean {
  * 0.
  */
 export function folded(id: string): RequestId {
-  const middle = Number.parseInt(id.slice(16, 24), 16)
-  const last = Number.parseInt(id.slice(24), 16)
-  return numberedRequest(
-    id.slice(0, 16),
-    (middle ^ mix(last ^ Number.parseInt(retrySuffix, 16))) >>> 0
-  )
+  const last = wordOfHex(id, 24) ^ wordOfHex(retrySuffix, 0)
+  return numberedRequest(id.slice(0, 16), (wordOfHex(id, 16) ^ mix(last)) >>> 0)
 }
 
 /** The stored id of the write of `value`, or of the delete, for which a caller gave `id`. */

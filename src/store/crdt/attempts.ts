@@ -120,7 +120,8 @@ export function withAttempt(
   dot: EditDot,
   { request, wallMs, hasSucceeded }: EditWriter
 ): DotStore {
-  const additions = additionsOf(dot.actor, before.root, after.root, [])
+  // A type without dots has no counter.
+  const additions = dot.actor === '' ? [] : additionsOf(dot.actor, before.root, after.root, [])
   const mayBeRetried = (annotation: Dotted): boolean => {
     if (hasCallersId(annotation)) return true
     if (lacksRequest(annotation)) return false

@@ -79,7 +79,7 @@ export const bylineOfPacked = (packed: string, tag: string): string => `${tag}=$
 export const tagIn = (byline: string): string => byline.slice(0, tagLength)
 
 export const packedIn = (byline: string): string | undefined =>
-  /^[\w-]{4}=([#-[\]-~]{40})$/.exec(byline)?.[1]
+  /^[\w-]{4}=[#-[\]-~]{40}$/.test(byline) ? byline.slice(tagLength + 1) : undefined
 
 export function peerIdIn(byline: string): string {
   const packed = packedIn(byline)

@@ -84,35 +84,39 @@ export const isStoredStamp = (actor: string): boolean =>
 /** Shortens the stamps and the list of writers of a tree that is about to be stored, in place. */
 export function compactStamps(root: PlainNode): void {
   const list = root[1].find(([name]) => name === WRITERS_NODE)?.[1]
-  const bylines = list?.[0].flatMap(([text]) => text.split(' ')).sort() ?? []
-  const unplaced = new Map(bylines.map(byline => [tagIn(byline), byline]))
-  const placed = new Set<string>()
+  const texts = list?.[0].map(([text]) => text.split(' ')) ?? []
+  const byTag = new Map<string, string>()
+  for (const bylines of texts)
+    for (const byline of bylines)
+      if (byline > (byTag.get(tagIn(byline)) ?? '')) byTag.set(tagIn(byline), byline)
+  const placed: string[] = []
   /** The packed id of a tag's writer, if no earlier stamp has taken it. */
   const take = (tag: string, fits: (packed: string) => boolean): string => {
-    const byline = unplaced.get(tag) ?? ''
-    const packed = packedIn(byline)
-    if (packed === undefined || !fits(packed)) return ''
-    unplaced.delete(tag)
-    placed.add(byline)
+    const byline = byTag.get(tag)
+    const packed = byline && packedIn(byline)
+    if (!packed || !fits(packed)) return ''
+    byTag.delete(tag)
+    placed.push(byline)
     return packed
   }
   const spelled = ([stamp, , timeMs]: Dotted): string => {
     if (!stamp.startsWith('*')) return stamp
     const tag = tagIn(stamp.slice(1))
-    // `field` is the run's last character. It is set only for a stamp like `*k9TTk9TTZ`.
-    const [, , field, version = ''] = stampOfCreation.exec(stamp) ?? []
-    if (field !== undefined && tag === creationTag(tag.slice(0, 2), timeMs))
-      return tag.slice(0, 2) + field + take(tag, () => true) + version
+    const creation = stampOfCreation.exec(stamp)
+    if (creation !== null && tag === creationTag(tag.slice(0, 2), timeMs))
+      return tag.slice(0, 2) + creation[2] + take(tag, () => true) + (creation[3] ?? '')
     const packed = take(tag, each => tagOfPacked(each) === tag)
     return packed === '' ? stamp : `&${packed}${stamp.slice(1 + tagLength)}`
   }
   for (const register of registersIn(root))
     register[0] = register[0].map(value => [spelled(value), value[1], value[2], value[3]])
-  if (list === undefined || placed.size === 0) return
-  list[0] = list[0].flatMap(([text, ...rest]): Dotted[] => {
-    const remaining = text.split(' ').filter(byline => !placed.has(byline))
-    return remaining.length === 0 ? [] : [[remaining.join(' '), ...rest]]
-  })
+  if (list === undefined || placed.length === 0) return
+  const remaining: Dotted[] = []
+  for (const [at, value] of list[0].entries()) {
+    const bylines = texts[at]?.filter(byline => !placed.includes(byline)) ?? []
+    if (bylines.length > 0) remaining.push([bylines.join(' '), value[1], value[2], value[3]])
+  }
+  list[0] = remaining
   if (list[0].length + list[1].length === 0) root[1] = root[1].filter(([, node]) => node !== list)
 }
 
@@ -136,8 +140,8 @@ export function expandStamps(root: unknown): void {
       bylines.push(bylineOfPacked(stored.slice(3, idEnd), creationTag(stored.slice(0, 2), timeMs)))
     return stampOfFirst(stored, timeMs) + stored.slice(idEnd)
   }
-  for (const [values] of registersIn(root))
-    for (const value of values as readonly unknown[])
+  for (const register of registersIn(root))
+    for (const value of register[0] as readonly unknown[])
       if (Array.isArray(value) && typeof value[0] === 'string' && typeof value[2] === 'number')
         value[0] = longForm(value[0], value[2])
   if (bylines.length === 0) return
@@ -152,11 +156,11 @@ function registersIn(root: PlainNode): readonly PlainNode[] {
   const registers: PlainNode[] = []
   // The loop also visits the records that it appends. Unlike recursion, it bears any depth.
   const records = [root]
-  for (const [, children] of records)
-    for (const child of children) {
+  for (const record of records)
+    for (const child of record[1]) {
       if (!isChild(child)) continue
       if (child[0] === REGISTER_NODE) registers.push(child[1])
-      else if (child[0].startsWith('.')) records.push(child[1])
+      else if (child[0][0] === '.') records.push(child[1])
     }
   return registers
 }

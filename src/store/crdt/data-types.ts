@@ -303,40 +303,35 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
     )
   const typeOf = (name: string): DataType<unknown> | undefined =>
     types.find(([field]) => field === name)?.[1]
+  const byChildName = new Map(types.map(field => [childName(...field), field]))
+  /** A read fills a copy of this object. Assigning would not create a field named `__proto__`. */
+  const template = Object.fromEntries<unknown>(types)
+  const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
   return {
     needsDots: types.some(([, type]) => type.needsDots),
     typeOf,
-    typeAt: name => types[childNames.indexOf(name)]?.[1],
-    fieldAt: name => types[childNames.indexOf(name)]?.[0],
+    typeAt: name => byChildName.get(name)?.[1],
+    fieldAt: name => byChildName.get(name)?.[0],
     shape: JSON.stringify(childNames.toSorted()),
     fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: (node, hidden) => {
       noteOtherKinds(node, '.', hidden)
-      return Object.fromEntries(
-        types.map(([name, type], at) =>
-          readPart(name, type, childOf(node, childNames[at] as string), hidden)
-        )
-      ) as {
-        [Name in keyof Fields]: ValueOf<Fields[Name]>
-      }
+      const value = { ...template }
+      for (const [stored, [name, type]] of byChildName)
+        value[name] = readPart(name, type, childOf(node, stored), hidden)
+      return value as { [Name in keyof Fields]: ValueOf<Fields[Name]> }
     },
     write: (node, value, edit) => {
-      const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
       mustFit(kindOf(value) === 'an object', expected, value, edit)
       const unknown = Object.keys(value).find(name => !Object.hasOwn(fields, name))
-      mustFit(
-        unknown === undefined,
-        expected,
-        value,
-        edit,
-        `one with ${JSON.stringify(unknown?.slice(0, 64))}`
-      )
+      if (unknown !== undefined)
+        mustFit(false, expected, value, edit, `one with ${JSON.stringify(unknown.slice(0, 64))}`)
       return withChildren(
         node,
-        types.map(([name, type]) => [
-          childName(name, type),
-          type.write(childOf(node, childName(name, type)), value[name], { ...edit, field: name })
-        ])
+        types.map(([name, type], at) => {
+          const stored = childNames[at] as string
+          return [stored, type.write(childOf(node, stored), value[name], { ...edit, field: name })]
+        })
       )
     }
   }
@@ -376,7 +371,7 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
       return Object.fromEntries(
         namesIn(node, '/')
           .filter(name => entryOf(node, name) !== emptyNode)
-          .map(name => readPart(name, type, childOf(node, `/${name}`), hidden))
+          .map(name => [name, readPart(name, type, childOf(node, `/${name}`), hidden)])
       )
     },
     write: (node, entries, edit) => {
@@ -417,10 +412,10 @@ function readPart<Value>(
   type: DataType<Value>,
   node: DotNode,
   hidden: HiddenValue[] | undefined
-): readonly [string, Value] {
+): Value {
   const earlier = hidden?.length
   const value = type.read(node, hidden)
   if (hidden !== undefined && hidden.length !== earlier)
     for (const each of hidden.slice(earlier)) each.path = [name, ...each.path]
-  return [name, value]
+  return value
 }

@@ -82,15 +82,19 @@ export function withChildren(
   node: DotNode,
   changed: readonly (readonly [string, DotNode])[]
 ): DotNode {
-  const children = new Map(node.children)
+  const children = new Map<string, DotNode>()
+  // The constructor would copy the map through an iterator, which is several times slower.
+  node.children.forEach((child, name) => children.set(name, child))
+  // Children are kept sorted by name, but `set` appends a new name at the end. Sorting is costly,
+  // so it is skipped if no name is new.
+  let isInOrder = true
   for (const [name, child] of changed) {
     if (isEmpty(child)) children.delete(name)
-    else children.set(name, child)
+    else {
+      isInOrder &&= children.size === 0 || children.has(name)
+      children.set(name, child)
+    }
   }
-  // Children are kept sorted by name, but `set` appends a new name at the end. Sorting is costly,
-  // so it is skipped if the names are still in order.
-  const names = [...children.keys()]
-  const isInOrder = names.every((name, index) => index === 0 || name > (names[index - 1] as string))
   return {
     values: node.values,
     children: isInOrder ? children : new Map([...children].sort(([a], [b]) => compare(a, b)))
@@ -99,7 +103,7 @@ export function withChildren(
 
 /** The value that wins in a register. */
 export function latest(values: readonly Dotted[]): Dotted | undefined {
-  return sorted(values).at(-1)
+  return values.length < 2 ? values[0] : sorted(values).at(-1)
 }
 
 /** The time of an edit, which must win over the value that it has seen, even if a clock was ahead. */
@@ -185,7 +189,9 @@ export function storedTree(root: DotNode): PlainNode {
 }
 
 export function plainOf({ values, children }: DotNode): PlainNode {
-  return [sorted(values), [...children].map(([name, child]) => [name, plainOf(child)])]
+  const plain: PlainNode = [sorted(values), []]
+  for (const [name, child] of children) plain[1].push([name, plainOf(child)])
+  return plain
 }
 
 /** @throws `ERR_VALUE_MALFORMED` */

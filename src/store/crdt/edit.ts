@@ -48,7 +48,8 @@ export function edited<Value>(
   const upgraders = upgradersOf(before)
   const stamp = writer.resolution?.isLastWriteWins ? undefined : writer.stamp
   const edit: Edit = {
-    ...dot,
+    actor: dot.actor,
+    counter: dot.counter,
     kind: writer.isPut && statesAll(type, stored, value) ? 'put' : 'update',
     wallMs: writer.wallMs,
     peerId: writer.peerId,

@@ -205,8 +205,11 @@ export function upgradeTimeOf(store: DotStore, [actor]: Dotted): number {
   return recency < recognisedRecency - 1 ? recency : 0
 }
 
+const noUpgraders: ReadonlyMap<string, number> = new Map()
+
 /** For the actor of each upgrade in these stores, the version from which it began. */
 export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string, number> {
+  if (stores.every(({ root }) => !root.children.has(UPGRADES_NODE))) return noUpgraders
   const all = stores.flatMap(upgradesIn).sort((a, b) => b.from - a.from)
   return new Map(all.flatMap(({ actors, from }) => actors.map(actor => [actor, from])))
 }

@@ -22,8 +22,10 @@ import {
 import { isStamped, tagOf } from './stamps.ts'
 
 export function bylinesOf({ root }: DotStore): readonly string[] {
-  const items = childOf(root, WRITERS_NODE).values.flatMap(([text]) => text.split(' '))
-  return [...new Set(items.map(asByline))]
+  const bylines = new Set<string>()
+  for (const [text] of childOf(root, WRITERS_NODE).values)
+    for (const item of text.split(' ')) bylines.add(asByline(item))
+  return [...bylines]
 }
 
 /** The peer id of a stamped value's writer, unless no byline has its tag, or several have. */
@@ -36,14 +38,17 @@ export function writerOf(value: Dotted, bylines: readonly string[]): string | un
  * Adds `bylines` to the store's list of writers, and drops each byline whose tag is on no value.
  */
 export function withWriters(store: DotStore, bylines: readonly string[]): DotStore {
-  const known = new Set([...bylinesOf(store), ...bylines])
-  if (known.size === 0) return store
+  const { values } = childOf(store.root, WRITERS_NODE)
+  if (values.length + bylines.length === 0) return store
   const tags = tagsIn(store.root, new Set())
-  const text = [...known]
+  const known = bylinesOf(store)
+  const all = bylines.every(byline => known.includes(byline))
+    ? known
+    : [...new Set([...known, ...bylines])]
+  const text = all
     .filter(byline => tags.has(tagIn(byline)))
     .sort()
     .join(' ')
-  const { values } = childOf(store.root, WRITERS_NODE)
   if (values.length < 2 && text === (values[0]?.[0] ?? '')) return store
   // The list is stored in the tuple's actor field, so that a merge of different lists keeps all.
   const annotation = text === '' ? emptyNode : leafOf([text, 0, 0, '0'])

@@ -83,6 +83,17 @@ export function wordAsHex(word: number): string {
   return String.fromCharCode.apply(undefined, codes)
 }
 
+/** The signed 32 bits of the eight hexadecimal digits at `start`. It makes no string, unlike `slice`. */
+export function wordOfHex(text: string, start: number): number {
+  let word = 0
+  for (let at = start; at < start + 8; at++) {
+    // The codes of `0` to `9` are 0x30 to 0x39, and those of `a` to `f` are 0x61 to 0x66.
+    const code = text.charCodeAt(at)
+    word = (word << 4) | ((code & 15) + 9 * (code >> 6))
+  }
+  return word
+}
+
 /** The character code of the hexadecimal digit for the lowest four bits. */
 function digit(byte: number): number {
   return HEX_CHARACTERS[byte & 15] as number

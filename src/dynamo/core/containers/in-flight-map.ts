@@ -34,6 +34,10 @@ export class InFlightMap<Key, Value extends object> {
     return this.#cells.delete(key)
   }
 
+  keys(): Iterable<Key> {
+    return this.#cells.keys()
+  }
+
   *values(): IterableIterator<Value> {
     for (const { value } of this.#cells.values()) yield value as Value
   }

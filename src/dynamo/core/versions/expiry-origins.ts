@@ -28,7 +28,7 @@
  * A peer of 0.10.0 copies markers that it does not know into its own writes, even if it lifts the
  * expiry. The holder shows that such a copy is about another write.
  */
-import { wordAsHex } from '../bytes/bytes.ts'
+import { wordAsHex, wordOfHex } from '../bytes/bytes.ts'
 import type { RequestId } from '../identifiers.ts'
 import { seenWritesMax } from '../limits.ts'
 import { unconfirmedDot } from './dot.ts'
@@ -72,12 +72,13 @@ export const timeIn = (id: string): number =>
 const digitsOf = (atMs: number): string =>
   atMs === neverMs ? neverDigits : atMs.toString(16).padStart(11, '0')
 
+/** `join` gives a string in one piece, which is quicker to search and encode than a sum of four. */
 export const markerId = (
   kind: string,
   origin: string,
   atMs: number,
   holder: string = noHolder
-): string => kind + origin + digitsOf(atMs) + holder
+): string => [kind, origin, digitsOf(atMs), holder].join('')
 
 export const asMarker = (id: string): SupersededWrite => ({
   request: id as RequestId,
@@ -87,7 +88,7 @@ export const asMarker = (id: string): SupersededWrite => ({
 /** Folds a request id into eight hexadecimal digits. A holder is the last five of them. */
 export function fingerprintOf(request: RequestId): string {
   let folded = 0
-  for (let at = 0; at < 32; at += 8) folded ^= Number.parseInt(request.slice(at, at + 8), 16)
+  for (let at = 0; at < 32; at += 8) folded ^= wordOfHex(request, at)
   return wordAsHex(folded >>> 0)
 }
 
@@ -116,11 +117,15 @@ export function afterCuts<Each extends Sibling>(sibling: Each, siblings: readonl
 /** Adds the origins and the cuts of the shown `siblings` to their reader's context. */
 export function withOrigins({ context, writes }: Seen, siblings: readonly Sibling[]): Seen {
   // The origins go first. If one were cut off, a merge of two could pass for an edit of the other.
-  const ids = new Set<string>()
+  const markers: SupersededWrite[] = []
+  const add = (id: string): void => {
+    if (markers.length < markersMax && markers.every(({ request }) => request !== id))
+      markers.push(asMarker(id))
+  }
   for (const each of siblings)
-    if (each.value) ids.add(markerId(originTag, originOf(each), markedMs(each.expiresAtMs)))
-  for (const each of siblings) for (const id of markerIds(each.superseded, cutTag)) ids.add(id)
-  return { context, writes: withExpiryMarkers(writes, [...ids].slice(0, markersMax).map(asMarker)) }
+    if (each.value) add(markerId(originTag, originOf(each), markedMs(each.expiresAtMs)))
+  for (const each of siblings) for (const id of markerIds(each.superseded, cutTag)) add(id)
+  return { context, writes: withExpiryMarkers(writes, markers) }
 }
 
 /** Gives a context's list these markers in place of its own, and shortens it to make space. */
@@ -128,6 +133,9 @@ export function withExpiryMarkers(
   writes: readonly SupersededWrite[],
   markers: readonly SupersededWrite[]
 ): readonly SupersededWrite[] {
-  const others = writes.filter(write => !isExpiryMarker(write))
-  return [...others.slice(0, seenWritesMax - markers.length), ...markers]
+  const list: SupersededWrite[] = []
+  for (const write of writes)
+    if (list.length + markers.length < seenWritesMax && !isExpiryMarker(write)) list.push(write)
+  for (const marker of markers) list.push(marker)
+  return list
 }

@@ -122,10 +122,13 @@ export function beginningOf({
 export function keptExpiryMs(
   siblings: readonly { readonly value: unknown; readonly expiresAt: number | undefined }[]
 ): number {
-  const times = siblings.flatMap(({ value, expiresAt = 0 }) =>
-    value === undefined ? [] : [expiresAt]
-  )
-  return times.includes(0) ? 0 : Math.max(0, ...times)
+  let latestMs = 0
+  for (const { value, expiresAt = 0 } of siblings) {
+    if (value === undefined) continue
+    if (expiresAt === 0) return 0
+    latestMs = Math.max(latestMs, expiresAt)
+  }
+  return latestMs
 }
 
 /** True for an entry of a list of superseded writes that is about the expiry, and is no write. */

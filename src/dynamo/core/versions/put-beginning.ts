@@ -18,7 +18,7 @@ import { withOpenCuts, withOwnOrigin, type ExpiringPut } from './put-expiry.ts'
 export function seenByPut(seen: Seen, put: ExpiringPut): Seen {
   const markers = seen.writes.filter(isExpiryMarker)
   const { context, writes } = withBeginning(
-    { ...seen, writes: withExpiryMarkers(seen.writes, []) },
+    { context: seen.context, writes: withExpiryMarkers(seen.writes, []) },
     put
   )
   return withOwnOrigin({ context, writes: withExpiryMarkers(writes, markers) }, put)

@@ -13,6 +13,7 @@
 import { wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { crc32 } from '../bytes/crc32.ts'
+import { appended, filtered, mapped } from '../containers/short-list.ts'
 import type { ReplicaId, RequestId } from '../identifiers.ts'
 import {
   asMarker,
@@ -59,12 +60,17 @@ interface ExpiryMarker {
   readonly holder: string
 }
 
-const markersIn = (writes: readonly SupersededWrite[], kind: string): ExpiryMarker[] =>
-  markerIds(writes, kind).map(id => ({
-    origin: originIn(id),
-    atMs: timeIn(id),
-    holder: id.slice(-noHolder.length)
-  }))
+const decodeExpiryMarker = (id: string): ExpiryMarker => ({
+  origin: originIn(id),
+  atMs: timeIn(id),
+  holder: id.slice(-noHolder.length)
+})
+
+const markersIn = (writes: readonly SupersededWrite[], kind: string): readonly ExpiryMarker[] =>
+  mapped(markerIds(writes, kind), decodeExpiryMarker)
+
+const isOrigin = (write: SupersededWrite): boolean =>
+  isExpiryMarker(write) && write.request.startsWith(originTag)
 
 const encodeExpiryMarker = (...parts: Parameters<typeof markerId>): SupersededWrite =>
   asMarker(markerId(...parts))
@@ -94,23 +100,27 @@ function ownMarkers(
 ): readonly SupersededWrite[] {
   const atMs = markedMs(expiresAtMs)
   const allCuts = markersIn(writes, cutTag)
-  const cuts = allCuts.filter(cut => cut.atMs !== openCutMs)
+  const cuts = filtered(allCuts, cut => cut.atMs !== openCutMs)
   // An origin that has taken the time of its cut has ended.
   const hasEnded = (read: ExpiryMarker): boolean =>
     read.atMs < markedMs() && cuts.some(cut => cut.origin === read.origin && cut.atMs === read.atMs)
-  const shown = markersIn(writes, originTag).filter(
+  const shown = filtered(
+    markersIn(writes, originTag),
     read => (read.holder === noHolder || read.holder === unsentHolder) && !hasEnded(read)
   )
   // An open cut does not say when the deleted value was to expire, so that counts as never.
-  const deleted = allCuts
-    .filter(cut => cut.atMs === openCutMs && shown.every(({ origin }) => origin !== cut.origin))
-    .map(cut => ({ ...cut, atMs: markedMs() }))
+  const isOfDeleted = (cut: ExpiryMarker): boolean =>
+    cut.atMs === openCutMs && shown.every(({ origin }) => origin !== cut.origin)
+  const deleted = mapped(filtered(allCuts, isOfDeleted), cut => ({ ...cut, atMs: markedMs() }))
   // Ben's undo continues the deleted value, so the expiry that Ada has given it meanwhile holds.
   const origins = intent === 'undo' && shown.length === 0 ? deleted : shown
-  const markers = (origin: string | undefined, kept: readonly ExpiryMarker[]) => [
-    ...kept.slice(0, cutsMax).map(cut => encodeExpiryMarker(cutTag, cut.origin, cut.atMs)),
-    ...(origin === undefined ? [] : [encodeExpiryMarker(originTag, origin, atMs, unsentHolder)])
-  ]
+  const markers = (origin: string | undefined, kept: readonly ExpiryMarker[]) => {
+    const list = mapped(kept.slice(0, cutsMax), cut =>
+      encodeExpiryMarker(cutTag, cut.origin, cut.atMs)
+    )
+    if (origin === undefined) return list
+    return appended(list, encodeExpiryMarker(originTag, origin, atMs, unsentHolder))
+  }
   const [read] = origins
   const omits = intent === 'omitted' || intent === 'undo'
   const namesNothing = omits || intent === 'kept'
@@ -159,8 +169,8 @@ export function markersOf(
   expiresAtMs: number
 ): readonly SupersededWrite[] {
   const carried: SupersededWrite[] = []
-  for (const write of writes.filter(isExpiryMarker)) {
-    const [marker] = markersIn([write], originTag)
+  for (const write of filtered(writes, isExpiryMarker)) {
+    const marker = isOrigin(write) ? decodeExpiryMarker(write.request) : undefined
     if (marker === undefined) carried.push(write)
     else if (marker.atMs === markedMs(expiresAtMs)) {
       const holder = fingerprintOf(request).slice(-noHolder.length)
@@ -174,23 +184,19 @@ export function markersOf(
 /** The markers of a caller's delete, or of the put after it: each origin becomes an open cut. */
 export function withOpenCuts(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   return writes.flatMap(write => {
-    const [marker] = markersIn([write], originTag)
-    if (marker === undefined) return write
-    return marker.origin === unreadOrigin
-      ? []
-      : encodeExpiryMarker(cutTag, marker.origin, openCutMs)
+    if (!isOrigin(write)) return write
+    const origin = originIn(write.request)
+    return origin === unreadOrigin ? [] : encodeExpiryMarker(cutTag, origin, openCutMs)
   })
 }
 
 export function withoutOrigins({ context, writes }: Seen): Seen {
-  const isOrigin = (write: SupersededWrite): boolean =>
-    isExpiryMarker(write) && write.request.startsWith(originTag)
   return { context, writes: writes.filter(write => !isOrigin(write)) }
 }
 
 /** True for the put of a new entry that has omitted the expiry, or for an unsent edit of it. */
 export function isUnreadPut({ writes }: Seen): boolean {
-  return markersIn(writes, originTag).some(({ origin }) => origin === unreadOrigin)
+  return writes.some(write => isOrigin(write) && originIn(write.request) === unreadOrigin)
 }
 
 /** What a coordinator stores of a put's context. */

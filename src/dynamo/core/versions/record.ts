@@ -275,12 +275,14 @@ export function namesOf(
   enough: number
 ): readonly SupersededWrite[] {
   if (siblings.length === 0) return others
-  const latestFirst = siblings.toSorted((one, other) => other.wallTime - one.wallTime)
-  const names = new Map(latestFirst.map(({ request, dot }) => [request, { request, dot }]))
+  const latestFirst =
+    siblings.length === 1 ? siblings : siblings.toSorted((a, b) => b.wallTime - a.wallTime)
+  const names = new Map<RequestId, SupersededWrite>()
+  for (const { request, dot } of latestFirst) names.set(request, { request, dot })
   const inherited = names.size < enough ? supersededByAll(latestFirst) : nothingSuperseded
   // The two lists are interleaved, so that both contribute their latest writes first.
   const lists = [others.slice(0, supersededWritesMax), inherited]
-  const longest = Math.max(inherited.length, supersededWritesMax)
+  const longest = Math.max(inherited.length, Math.min(others.length, supersededWritesMax))
   for (let age = 0; age < longest && names.size < enough; age++) {
     for (const list of lists) {
       const earlier = list[age]

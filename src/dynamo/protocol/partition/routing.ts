@@ -36,6 +36,7 @@ export interface Routing {
 /** The cache of `positionOf`: a key and its position have the same index in the two arrays. */
 const cachedKeys: (Uint8Array | undefined)[] = Array.from({ length: 512 }, () => undefined)
 const positions: (Position | undefined)[] = [...cachedKeys]
+let lastSlot = 0
 
 /**
  * Caches the positions of keys in flight by object identity. That is safe because a peer copies its
@@ -45,7 +46,9 @@ export function positionOf(key: Uint8Array): Position {
   // A key may be a view into the buffer of a large message. Caching that key would keep the whole
   // buffer in memory, so it is not cached.
   if (key.byteOffset > 0 && key.buffer.byteLength > 4096) return position(key)
-  const at = crc32(key) & 511
+  // One request asks a dozen times for the same key, so the last slot is tried without a hash.
+  const at = cachedKeys[lastSlot] === key ? lastSlot : crc32(key) & 511
+  lastSlot = at
   if (cachedKeys[at] !== key) positions[at] = position(key)
   cachedKeys[at] = key
   return positions[at] as Position

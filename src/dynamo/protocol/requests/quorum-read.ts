@@ -267,11 +267,14 @@ export abstract class QuorumRead<
   #countedIn(ring: Ring, awaitsOwner: boolean): number {
     const { partition, owners } = this
     const { serving } = this.dependencies.routing.rings()
-    return [...this.#replyKinds].filter(([peer, kind]) => {
+    const counts = (peer: PeerId, kind: ReplyKind): boolean => {
       if (ring.isOwner(peer, partition))
         return kind === 'complete' || (kind === 'gaps' && ring !== serving)
       return kind === 'fallback' && !owners.includes(peer) && !awaitsOwner && this.holdsValue(peer)
-    }).length
+    }
+    let count = 0
+    for (const [peer, kind] of this.#replyKinds) if (counts(peer, kind)) count++
+    return count
   }
 
   /**

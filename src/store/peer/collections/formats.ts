@@ -444,9 +444,9 @@ function latestTimeOf(siblings: readonly SiblingInfo[]): number {
 }
 
 function storesOf(siblings: readonly SiblingInfo[]): readonly DotStore[] {
-  return siblings.flatMap(sibling =>
-    sibling.value === undefined ? [] : storeOf(sibling.value, sibling)
-  )
+  const stores: DotStore[] = []
+  for (const sibling of siblings) if (sibling.value) stores.push(storeOf(sibling.value, sibling))
+  return stores
 }
 
 function storeOf(bytes: Uint8Array, { requestId, text }: SiblingInfo): DotStore {
@@ -553,7 +553,7 @@ function readEach<Part, Value>(
   }
   try {
     if (parts.length > 0) {
-      const read = { ...merge(parts, readable), error }
+      const read = Object.assign(merge(parts, readable), { error })
       return expiresAt === 0 ? read : { ...read, expiresAt }
     }
   } catch (cause) {

@@ -9,7 +9,7 @@
  * one `peer.batch()` has both puts and deletes, its deletes must wait for its puts. Its entries
  * then share a number, `batch`, which is 0 for all other entries.
  */
-import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert } from '../../../dynamo/core/errors.ts'
 import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
 import { valueBytes, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
@@ -270,19 +270,15 @@ export class Entries implements OwnWrites {
    * the key again, and drops the write.
    */
   keys(list: Uint8Array): Iterable<Uint8Array> {
-    return this.shownIn(spanOf({ list })).map(({ key }) => key)
+    return this.namesIn(spanOf({ list })).map(fromMapKey)
   }
 
-  /** One write that is not refused for each key of a span that has such a write. */
-  shownIn(span: Span): readonly OutboxEntry[] {
-    const found: OutboxEntry[] = []
-    for (const [name, entries] of this.#byKey) {
-      const shown = isInSpan(span, name)
-        ? entries.find(({ stage }) => stage !== 'refused')
-        : undefined
-      if (shown !== undefined) found.push(shown)
-    }
-    return found
+  /** The keys of a span that have a write which is not refused, by {@link toMapKey}. */
+  namesIn(span: Span): readonly string[] {
+    const names = [...this.#byKey.keys()].filter(name => isInSpan(span, name))
+    // Each page of a list asks, so thousands of delivered writes must not be visited one by one.
+    if (this.at.refused.entries.size + this.at.redirected.entries.size === 0) return names
+    return names.filter(name => this.of(name).some(({ stage }) => stage !== 'refused'))
   }
 
   /**

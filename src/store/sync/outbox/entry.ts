@@ -359,8 +359,10 @@ export class OutboxEntry implements Write {
   get seenToSend(): Seen {
     const { context } = this.seen
     if (this.follows.length === 0 && !this.seen.writes.some(isExpiryMarker)) return this.seen
-    const writes = withExpiryMarkers(this.seen.writes, [])
     const markers = this.#expiryMarkers
+    if (this.follows.length === 0)
+      return { context, writes: withExpiryMarkers(this.seen.writes, markers) }
+    const writes = withExpiryMarkers(this.seen.writes, [])
     const space = seenWritesMax - markers.length
     const unnamed = this.follows.filter(request => !writes.some(write => write.request === request))
     const named = unnamed.slice(0, Math.max(Math.ceil(space / 2), space - writes.length))

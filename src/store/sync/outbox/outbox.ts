@@ -510,7 +510,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   namesIn(span: Span): readonly string[] {
-    return this.entries.shownIn(span).map(({ name }) => name)
+    return this.entries.namesIn(span)
   }
 
   /**
