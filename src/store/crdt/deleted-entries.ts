@@ -15,6 +15,7 @@
 import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
 import type { Writer } from './actors.ts'
+import { withBoth } from './both-values.ts'
 import { shareHistory } from './common-history.ts'
 import {
   ACTOR,
@@ -41,7 +42,7 @@ import { isStamped, liveValues } from './stamps.ts'
 import { bylinesOf, withWriters } from './writers.ts'
 
 /** The cache of deleted entries, as the format of one entry uses it. */
-export interface EntryUndo extends Partial<KeyUndo> {
+export interface EntryUndo extends Partial<Omit<KeyUndo, 'noteRead' | 'notePut'>> {
   /** `expiresAtMs` is 0 for an entry that does not expire. */
   noteDelete(store: DotStore, bytes: number, expiresAtMs: number): void
   /** The expiry of the entry that this page has just deleted, if it had this value. 0 is none. */
@@ -92,7 +93,8 @@ export class DeletedEntries {
   /** The deleted entries by their path, the latest last. */
   readonly #byPath = new Map<string, Deleted>()
   #bytes = 0
-  readonly #removedKeys = new RemovedKeys()
+  readonly #removedKeys = new RemovedKeys(() => this.#deletes++)
+  /** Counts this page's deletes of entries, and its removals of keys. */
   #deletes = 0
   /** For each object that a read has returned: how many deletes this page had noted by then. */
   readonly #deletesBeforeRead = new WeakMap<object, number>()
@@ -159,6 +161,7 @@ export class DeletedEntries {
       noteRead: value => {
         if (typeof value === 'object' && value !== null)
           this.#deletesBeforeRead.set(value, this.#deletes)
+        keys?.noteRead(value)
         const deleted = justDeleted()
         if (deleted === undefined || deleted.isReadAgain === true) return
         // A screen may read the deleted value once more while its delete is under way.
@@ -166,9 +169,9 @@ export class DeletedEntries {
       },
       notePut: value => {
         const deleted = justDeleted()
-        mayBeEdit =
-          deleted?.isReadAgain === true &&
-          (this.#deletesBeforeRead.get(value as object) ?? Infinity) > deleted.number
+        const deletesBeforeRead = this.#deletesBeforeRead.get(value as object) ?? Infinity
+        mayBeEdit = deleted?.isReadAgain === true && deletesBeforeRead > deleted.number
+        keys?.notePut(deletesBeforeRead)
       },
       putBackOver: (current, value, writer, merge) => {
         const old = undoneBy(writer)
@@ -220,23 +223,6 @@ export class DeletedEntries {
 /** True if a node at or below `node` has this very array of values. */
 const hasValues = (node: DotNode, values: readonly Dotted[]): boolean =>
   node.values === values || [...node.children.values()].some(child => hasValues(child, values))
-
-/**
- * The value for a put of `own` that may be an undo, and so must drop nothing of `theirs`. A register
- * takes her value, since his can stay as a conflict. Counts, elements and keys have no conflicts. So
- * his count stays, and a set or a map has what either has.
- */
-function withBoth(type: DataType<unknown>, theirs: unknown, own: unknown): unknown {
-  if (type.accepts !== undefined) return own
-  if (Array.isArray(own)) return [...new Set([theirs, own].flat())]
-  if (type.typeOf === undefined) return theirs
-  const parts = new Map<string, unknown>(Object.entries(theirs as object))
-  for (const [name, part] of Object.entries(own as object)) {
-    const inner = parts.has(name) ? type.typeOf(name) : undefined
-    parts.set(name, inner === undefined ? part : withBoth(inner, parts.get(name), part))
-  }
-  return Object.fromEntries(parts)
-}
 
 /**
  * Returns `node` with the old stamps and times of its registers. With `takesDots`, its counts,

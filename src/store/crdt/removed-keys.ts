@@ -3,11 +3,15 @@
  * whole entry. Ben renames the room "hall" offline. Later Ada removes that key by mistake, and puts
  * it back. If she stated the old name anew, it would win over his. So a page remembers the keys that
  * it has removed, and the same value under the same key gets its old stamps and times back.
+ *
+ * Ben's edit may revive the key before her put. The same two facts as for a whole entry then prove
+ * an undo. Without either, the put may be an edit, and both his values and hers are kept.
  */
 import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Edit } from '../api/data-types.ts'
 import { valueAt, withValueAt } from '../support/value-path.ts'
 import type { Writer } from './actors.ts'
+import { withBoth } from './both-values.ts'
 import {
   childOf,
   emptyNode,
@@ -27,9 +31,13 @@ type Path = readonly string[]
 
 /** The removed keys, as the format of one entry uses them. */
 export interface KeyUndo {
+  /** This page has read the entry as `value`. */
+  noteRead(value: unknown): void
+  /** A put begins, whose value this page has read after so many deletes, or never (`Infinity`). */
+  notePut(deletesBeforeRead: number): void
   /**
    * Ben's edit has revived a key that Ada has removed, and now she puts the old value back. Returns
-   * the value of her put with that key as it is in `current`, so that his edit stays.
+   * the value of her put in which his edit of that key stays, at least as a conflict.
    */
   sparingRevived<Value>(current: DotStore, value: Value, writer: Writer): Value
   /** The nodes in `current` of the removed keys to which `value` gives their old values again. */
@@ -56,27 +64,51 @@ interface Removed extends Part {
   readonly bytes: number
   /** The `Writer.number` of this page's next edit of the key. Only that edit can be an undo. */
   nextEdit?: number
+  /** How many deletes this page had noted before. */
+  readonly number: number
+  /** True once this page has read another value under the key. */
+  isReadAgain?: true
 }
 
 export class RemovedKeys {
   /** The latest last. */
   readonly #all = new Set<Removed>()
+  /** The same removals by the id of their entry, because each read of an entry asks. */
+  readonly #byId = new Map<string, Set<Removed>>()
   #bytes = 0
+  readonly #countDelete: () => number
+
+  /** `countDelete` notes one more delete of this page, and returns how many came before. */
+  constructor(countDelete: () => number) {
+    this.#countDelete = countDelete
+  }
 
   of(site: EntryContext, rootType: DataType<unknown>): KeyUndo {
+    let deletesBeforeRead = 0
+    const ofEntry = (): readonly Removed[] =>
+      [...(this.#byId.get(site.id) ?? [])].filter(each => each.site.list === site.list)
     /** The removals that this edit may undo, the latest first. */
     const undoable = ({ version }: DotStore, { number }: Writer): readonly Removed[] => {
       for (const each of this.#all) {
         if (isRecent(each.atMs, site.nowMs())) break
         this.#forget(each)
       }
-      const isOwn = (each: Removed): boolean =>
-        each.site.id === site.id && each.site.list === site.list && each.version === version
-      return [...this.#all]
-        .filter(each => isOwn(each) && (each.nextEdit ?? number) === number)
+      return ofEntry()
+        .filter(each => each.version === version && (each.nextEdit ?? number) === number)
         .reverse()
     }
     return {
+      noteRead: value => {
+        for (const removed of ofEntry()) {
+          const shown = valueAt(value, removed.path)
+          // A screen may read the removed value once more while its removal is under way.
+          if (shown !== undefined && !isSameJson(shown, removed.type.read(removed.node)))
+            removed.isReadAgain = true
+        }
+      },
+      notePut: deletes => {
+        deletesBeforeRead = deletes
+      },
       sparingRevived: (current, value, writer) =>
         (writer.isPut ? undoable(current, writer) : []).reduce((spared, removed) => {
           const { path, names, type, node } = removed
@@ -85,7 +117,10 @@ export class RemovedKeys {
           // A key that a friend has made anew has another history, and the put replaces it.
           if (!hasCommonRun(node, revived)) return spared
           removed.nextEdit = writer.number
-          return withValueAt(spared, path, type.read(revived))
+          const theirs = type.read(revived)
+          const mayBeEdit = removed.isReadAgain === true && deletesBeforeRead > removed.number
+          const kept = mayBeEdit ? withBoth(type, theirs, type.read(node)) : theirs
+          return withValueAt(spared, path, kept)
         }, value),
       overwrittenKeys: (current, value, writer) =>
         undoable(current, writer)
@@ -131,7 +166,19 @@ export class RemovedKeys {
 
   #add(site: EntryContext, part: Part, node: DotNode, from: DotStore): void {
     const [bylines, atMs, bytes] = [bylinesOf(from), site.nowMs(), bytesOf(node)]
-    this.#all.add({ ...part, site, node, bylines, version: from.version, atMs, bytes })
+    const { version } = from
+    const removed = {
+      ...part,
+      site,
+      node,
+      bylines,
+      version,
+      atMs,
+      bytes,
+      number: this.#countDelete()
+    }
+    this.#all.add(removed)
+    this.#byId.set(site.id, (this.#byId.get(site.id) ?? new Set<Removed>()).add(removed))
     this.#bytes += bytes
     for (const oldest of this.#all) {
       if (this.#bytes <= deletedEntriesBytesMax) break
@@ -141,6 +188,9 @@ export class RemovedKeys {
 
   #forget(removed: Removed): void {
     this.#all.delete(removed)
+    const ofId = this.#byId.get(removed.site.id)
+    ofId?.delete(removed)
+    if (ofId?.size === 0) this.#byId.delete(removed.site.id)
     this.#bytes -= removed.bytes
   }
 }

@@ -309,7 +309,7 @@ export function dataTypeFormat<Value>(
     const editor =
       value === wanted || isSameJson(value, wanted) ? writer : { ...writer, isPut: false }
     if (current !== undefined) mustKeepSources(of, current, version, value)
-    const keepsReplaced = current && undo?.keepsReplaced(current, value, writer)
+    const keepsReplaced = current && undo?.keepsReplaced(current, wanted, writer)
     const { isPut, retiresLate } = writer
     const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
     // A field that this version does not know may be a set, which needs a dot.

@@ -130,6 +130,30 @@ describe.each<[string, (value: Dish) => Act]>([
     expect((await after({ ...value, amount: 3 })).value?.amount).toBe(3)
   })
 
+  describe('over a key that Ada has removed, and that the tick of Ben has revived', () => {
+    async function afterHerPut(valueOf: (old: Dish, now: Dish) => Dish) {
+      const { at, meet } = await apart()
+      const { value: old = expect.unreachable() } = await at(ada, read)
+      await at(ada, edit({ steps: { b: boil } }))
+      await at(ben, edit({ steps: { a: { ...boil, isDone: true }, b: boil } }))
+      await meet()
+      const { value: now = expect.unreachable() } = await at(ada, read)
+      await at(ada, put(valueOf(old, now)))
+      await meet()
+      const item = await at(ben, read)
+      return [item.value?.steps['a']?.isDone, losersOf(item)]
+    }
+
+    test('is an undo if the value is older than the removal', async () => {
+      expect(await afterHerPut(old => old)).toEqual([true, {}])
+    })
+
+    test('takes back the tick that she has read, which stays as a conflict', async () => {
+      const unticked = (_: Dish, now: Dish) => ({ ...now, steps: { ...now.steps, a: boil } })
+      expect(await afterHerPut(unticked)).toEqual([false, { 'steps.a.isDone': [true] }])
+    })
+  })
+
   const byBen = {
     title: 'Stew',
     amount: 5,
