@@ -286,19 +286,25 @@ export class LocalView {
     else this.cache.keep(key, record)
   }
 
-  /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
-  confirm(key: Uint8Array, written: WholeRecord): Promise<void> | undefined {
+  /**
+   * Adds a write that owners have acknowledged. Resolves when {@link find} has it. `written` makes
+   * its record, which an owner without a watch of the key does not need.
+   */
+  confirm(key: Uint8Array, written: () => WholeRecord): Promise<void> | undefined {
+    const { protocol } = this.#dependencies
+    // The replica here gets the write from its coordinator.
+    const isInReplica = protocol.isFullReplica || protocol.holds(key)
+    const watches = this.watchesOf(key)
+    this.#outdateDiskReads(key)
+    if (isInReplica && watches.length === 0) return undefined
     // A replaced value can stay in a record, as the second dot of a retried write does. It is then
     // hidden only because a newer sibling lists it as superseded. Say that Ada overwrites that
     // newer sibling, and `written` lacks its list. The replaced value would show again, so the list
     // is carried over from the record in memory.
-    const record = withHiddenWritesNamed(written, this.#inMemory(key))
-    this.#outdateDiskReads(key)
-    for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
-    // The replica here gets the write from its coordinator.
-    if (this.#dependencies.protocol.isFullReplica) return undefined
+    const record = withHiddenWritesNamed(written(), this.#inMemory(key))
+    for (const watch of watches) watch.mergeWrites(key, record)
     // `true` marks the copy as an own write, which the cache evicts early unless its key was read.
-    return this.#dependencies.protocol.holds(key) ? undefined : this.cache.add(key, record, true)
+    return isInReplica ? undefined : this.cache.add(key, record, true)
   }
 
   /**

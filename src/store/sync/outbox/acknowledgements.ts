@@ -126,7 +126,7 @@ export class Acknowledgements {
     this.#passOnDot(entry, answer)
     // The local view caches the write. After a repetition it cannot, because the owners' answer
     // does not say what the key holds now.
-    if (!isRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
+    if (!isRepetition) this.#steps.confirm(entry.key, () => entry.recordWith(receipt))
     // The sender reads the key next: to see whether a server has got a `held` write, or to learn
     // what has become of a repeated write. `false` tells `wake` that the read is not urgent.
     if (entry.stage === 'held') this.#steps.sender.wake(entry.name, false)

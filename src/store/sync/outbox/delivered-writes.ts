@@ -102,7 +102,7 @@ export class DeliveredWrites {
     if (record.siblings.some(({ request }) => request === entry.request)) {
       // The write is still a current value. The answer to a repetition did not show that, so the
       // local view is told here.
-      if (wasRepetition) this.#steps.confirm(entry.key, entry.recordWith(receipt))
+      if (wasRepetition) this.#steps.confirm(entry.key, () => entry.recordWith(receipt))
       return
     }
     if (this.#isNeededAfterRestore(entry, receipt, record)) return

@@ -64,7 +64,7 @@ export interface OutboxSteps {
   /** Replaces `earlier` by `later`, a write of the same key whose context covers `earlier`. */
   replace(earlier: OutboxEntry, later: OutboxEntry): void
   /** Tells the local view that the owners have the write in this record. */
-  confirm(key: Uint8Array, record: WholeRecord): void
+  confirm(key: Uint8Array, record: () => WholeRecord): void
   /** The outcome for a caller whose write is on this device's disk. */
   storedHere(caller: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome
 }

@@ -66,7 +66,7 @@ export interface OutboxView {
   /** Called when what `onTop` gives for the key has changed. */
   changed(key: Uint8Array): void
   /** Called when the owners have acknowledged the write in this record. */
-  confirm(key: Uint8Array, record: WholeRecord): unknown
+  confirm(key: Uint8Array, record: () => WholeRecord): unknown
   /** Called when the owners have answered a read of the outbox. */
   applyAnswer(key: Uint8Array, answer: Answer): unknown
   find(key: Uint8Array): Promise<KnownKey | undefined>

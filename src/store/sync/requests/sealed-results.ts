@@ -20,6 +20,7 @@ import type {
   PutResult,
   RangeChange,
   RangeEntry,
+  SiblingInfo,
   WatchChange
 } from '../../api/requests.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -30,7 +31,7 @@ import { withoutMissedMove } from './departures.ts'
 import type { RangeReading } from './range-scan.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import { contents, getResult, withContext, type Shown } from './read-results.ts'
+import { contents, getResult, siblingInfos, withContext, type Shown } from './read-results.ts'
 import { smallTextOf, withLargeTexts } from './large-texts.ts'
 import { emptyContext, withDots } from '../../../dynamo/core/versions/causal-context.ts'
 import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
@@ -98,9 +99,25 @@ export function readResult(
   reading: Reading,
   request: CheckedRequestOptions
 ): GetResult {
-  const result = resultOf(run, key, reading)
-  if (reading.status !== 'ok') throw getError(reading, result, mustBeMet(request, 'r'))
-  return result
+  mustBeRead(run, key, reading, request)
+  return resultOf(run, key, reading)
+}
+
+/** Throws the error of a read that has missed its quorum. */
+export function mustBeRead(
+  run: Sealer,
+  key: Uint8Array,
+  reading: Reading,
+  request: CheckedRequestOptions
+): void {
+  if (reading.status !== 'ok')
+    throw getError(reading, resultOf(run, key, reading), mustBeMet(request, 'r'))
+}
+
+/** The `siblings` of {@link resultOf}, for a caller that needs no more of the result. */
+export function siblingsOf(run: Sealer, record: WholeRecord): readonly SiblingInfo[] {
+  const siblings = siblingInfos(record, run.protocol.members, smallTextOf)
+  return withLargeTexts({ siblings, texts: [] }).siblings
 }
 
 /** The result of an acknowledged write that had `seen` this much. */

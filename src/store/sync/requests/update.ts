@@ -60,11 +60,11 @@ import type { Run } from '../../engine/driver/run.ts'
 import {
   deleteResult,
   expiryIntentOf,
-  readResult,
-  resultOf,
+  mustBeRead,
   seenForPut,
   seenIn,
   seenRendered,
+  siblingsOf,
   writeResult
 } from './sealed-results.ts'
 import type { KeyLock } from './key-locks.ts'
@@ -298,7 +298,7 @@ export class Updates {
     { decide }: UpdateCall,
     request: CheckedRequestOptions
   ): Promise<Write> {
-    const { siblings } = resultOf(this.#run, key, local)
+    const siblings = siblingsOf(this.#run, local.record)
     const write = await decide({
       siblings,
       plan: this.#plan(local, siblings, request),
@@ -331,16 +331,13 @@ export class Updates {
       ? undefined
       : await this.#basis.localIfSlow(key, request, read)
     if (local?.status !== 'ok') return
-    const { siblings } = resultOf(this.#run, key, local)
+    const siblings = siblingsOf(this.#run, local.record)
     const plan = this.#plan(local, siblings, request)
     // The stand-in is the sibling that the planned write would make, with an empty value.
     const planned = this.#outbox.maker.entryOf(
       plannedAsWrite(key, { ...plan, value: new Uint8Array(0) }, false)
     )
-    const [standIn] = resultOf(this.#run, key, {
-      ...local,
-      record: planned.onTopOf(local.record)
-    }).siblings
+    const [standIn] = siblingsOf(this.#run, planned.onTopOf(local.record))
     if (standIn !== undefined)
       await decide({ siblings, plan, isKept: true, standIn: { ...standIn, requestId: '' } })
   }
@@ -480,9 +477,8 @@ export class Updates {
     // them, the edit is then made to what is known, and the read does not fail.
     const isKeyUnknown =
       update.waitPolicy !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
-    const { siblings } = isKeyUnknown
-      ? resultOf(this.#run, key, reading)
-      : readResult(this.#run, key, reading, request)
+    if (!isKeyUnknown) mustBeRead(this.#run, key, reading, request)
+    const siblings = siblingsOf(this.#run, reading.record)
     const { shown } = update
     const plan = this.#plan(
       reading,
