@@ -1,5 +1,5 @@
 /** A few days. `npm run long -- day` runs more. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { long, sample } from '../../../setup/sample.ts'
 import { runDay } from './day.ts'
 import {
@@ -11,6 +11,9 @@ import {
   firstSeedWithStream,
   firstSeedWithTeams
 } from './scene.ts'
+
+// A day takes seconds of CPU time, and a minute on a busy machine. This only ends one that hangs.
+vi.setConfig({ testTimeout: 600_000 })
 
 test.each(Array.from({ length: sample(16) }, (_, index) => index + 1))(
   'writes, text, actions and files have one order, one state and one sign-out: seed %i',
@@ -113,7 +116,7 @@ test('a write that overtakes the ticket with its new role is sent again', async 
   expect((await runDay(10_001_024)).problems).toEqual([])
 })
 
-test('a seed gives the same day each time', { timeout: 180_000 }, async () => {
+test('a seed gives the same day each time', async () => {
   const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
   expect(first.problems).toEqual([])
   expect(first.trace.length).toBeGreaterThan(100)

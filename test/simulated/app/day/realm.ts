@@ -39,8 +39,21 @@ export function timersOf(schedule: Clock['schedule']): Realm['globals'] {
   }
 }
 
-/** Makes the globals follow the realm, until the returned function is called. */
+let installations = 0
+let restoreGlobals: (() => void) | undefined
+
+/**
+ * Makes the globals follow the realm, until each caller has called the returned function. Callers
+ * can overlap: a day whose test has timed out plays on, and must not take the globals from the next.
+ */
 export function installRealms(): () => void {
+  if (installations++ === 0) restoreGlobals = replaceGlobals()
+  return () => {
+    if (--installations === 0) restoreGlobals?.()
+  }
+}
+
+function replaceGlobals(): () => void {
   const undoings: (() => void)[] = []
   const replace = (owner: object, name: string, of: (realm: Realm) => unknown): void => {
     const own = Object.getOwnPropertyDescriptor(owner, name)
