@@ -85,7 +85,7 @@ export class Counts {
   constructor(dependencies: MeasureDependencies & Worker) {
     this.rules = dependencies.rules
     this.#dependencies = dependencies
-    this.ledger = new Ledger(dependencies.peer, dependencies)
+    this.ledger = new Ledger(dependencies.peer, dependencies, name => this.#invalidate(name))
     this.#historyQuota = new HistoryQuota(dependencies.peer)
     this.#recounts = new Recounts((name, scope) => this.#runRecount(name, scope), dependencies)
     dependencies.peer.addEventListener(

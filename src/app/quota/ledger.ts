@@ -106,14 +106,17 @@ export class Ledger {
   isLoaded = false
   readonly #peer: Peer
   readonly #worker: Worker
+  readonly #onDoubt: (name: AccountName) => void
   readonly #serverId = randomDigits()
   readonly #accounts = new Map<AccountName, Account>()
   readonly #saveTimers = new Map<Account, { readonly delayMs: number; cancel(): void }>()
   readonly #writes = new KeyedMutex<AccountName>()
 
-  constructor(peer: Peer, worker: Worker) {
+  /** `onDoubt` is called for an account whose count may have become wrong, and needs a recount. */
+  constructor(peer: Peer, worker: Worker, onDoubt: (name: AccountName) => void) {
     this.#peer = peer
     this.#worker = worker
+    this.#onDoubt = onDoubt
     const { promise, resolve } = Promise.withResolvers<void>()
     this.loaded = promise
     void this.#follow(resolve).then(resolve)
@@ -183,12 +186,15 @@ export class Ledger {
     if (account.pending !== 0)
       account.set(additionsCell, (bytesIn(account.row[additionsCell]) ?? 0) + account.pending)
     account.pending = 0
-    const { localCells } = account
+    const { localCells, stored } = account
     let row = localCells
     await ledgerOf(this.#peer).update(
       account.name,
       old => (row = withoutObsoleteCells(merged([old ?? {}, localCells])))
     )
+    // The feed may have brought a later row during the save, and does not bring it twice.
+    if (account.stored !== stored)
+      row = withoutObsoleteCells(merged([account.stored ?? {}, row, localCells]))
     // This server now forgets two kinds of its own cells:
     // - A `/USER` cell that has just been saved. Another server may later set it to 0, which drops
     //   it from the row. If this server still had its copy, its next save would bring the old count
@@ -197,7 +203,7 @@ export class Ledger {
     const remainingCells = Object.entries(account.localCells).filter(([name, cell]) =>
       isFilesCell(name) ? cell !== localCells[name] : !isOutdated(account.row, name)
     )
-    account.setRows(row, Object.fromEntries(remainingCells))
+    this.#adopt(account, row, Object.fromEntries(remainingCells))
     const { bound } = row
     await this.#summaryOf(account)?.update(summaryId, old =>
       merged([
@@ -205,6 +211,19 @@ export class Ledger {
         { count: cellAfter(old?.['count'], account.bytes), ...(bound && { bound }) }
       ])
     )
+  }
+
+  /**
+   * Takes over a stored row, which may have another server's new count. Say that Ada has just added
+   * 200 bytes through this server. Nothing tells whether the other server's scan has seen them. If
+   * it has, and they are not saved yet, they now count twice. If it has not, and they are saved in
+   * a cell of the old count, they are lost. So this server has to recount.
+   */
+  #adopt(account: Account, row: Row, localCells: Row): void {
+    const prefix = addedPrefix(account.row)
+    const hasAdded = account.pending !== 0 || prefix + this.#serverId in account.row
+    account.setRows(row, localCells)
+    if (hasAdded && addedPrefix(account.row) !== prefix) this.#onDoubt(account.name)
   }
 
   #summaryOf({ name }: Account): ReturnType<typeof summaryOf> | undefined {
@@ -248,7 +267,7 @@ export class Ledger {
   #changed(name: AccountName, row: Row | undefined): void {
     const account = row === undefined ? this.#accounts.get(name) : this.open(name)
     if (account === undefined) return
-    if (row !== undefined) account.setRows(row, account.localCells)
+    if (row !== undefined) this.#adopt(account, row, account.localCells)
     else if (!this.#saveTimers.has(account) && this.#writes.pending(name) === 0)
       this.#accounts.delete(name)
   }

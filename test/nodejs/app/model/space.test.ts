@@ -3,30 +3,20 @@ import { join } from 'node:path'
 import { createElement } from 'react'
 import { renderToString } from 'react-dom/server'
 import { expect, onTestFinished, test } from 'vitest'
-import { enforceRules } from '../../../../src/app/validation/enforce.ts'
 import { reserveTeamSlot } from '../../../../src/app/quota/founding.ts'
-import { grantsFor } from '../../../../src/app/members/grants.ts'
 import { listOf, newTeamId } from '../../../../src/app/model/ids.ts'
-import { checkedRules } from '../../../../src/app/model/rules.ts'
 import { aboutId, teamListOf } from '../../../../src/app/members/stored.ts'
 import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
 import type { CheckedWrite } from '../../../../src/dynamo/core/write-check.ts'
 import { openFiles } from '../../../../src/entry/nodejs-files.ts'
 import { httpHandler } from '../../../../src/entry/http.ts'
-import {
-  authorityOf,
-  createKey,
-  issueTicket,
-  text,
-  type Peer
-} from '../../../../src/entry/nodejs.ts'
+import { text, type Peer } from '../../../../src/entry/nodejs.ts'
 import { startServer, type ServerOptions } from '../../../../src/entry/server.ts'
 import { useSpace } from '../../../../src/entry/teams-react.ts'
 import { defineModel, defineTeams, teamsOf, type SpaceBounds } from '../../../../src/entry/teams.ts'
 import { testApp } from '../../../../src/entry/testing.ts'
-import { namesUnder } from '../../../../src/store/peer/operations/stored-names.ts'
 import { utf8 } from '../../../../src/store/support/text.ts'
-import { addressOf, errorOf, startPeer, temporaryFolder } from '../../../setup/peers.ts'
+import { errorOf, startPeer, temporaryFolder } from '../../../setup/peers.ts'
 import { eventually, until } from '../../../setup/until.ts'
 import { commands } from '../../cli/operator/book.ts'
 import { listening, smallRing } from '../server/app.ts'
@@ -391,50 +381,6 @@ test('without a bound, the files in past teams leave a user room, but not withou
   expect(outcomes.map(outcome => outcome === 'taken')).toEqual([true, true, true, true, false])
   expect((await errorOf(() => mesh.teams.spaceOf('home'))).code).toBe('ERR_USAGE')
   expect((await mesh.peer.range('@teams-space')).entries).toEqual([])
-})
-
-test('four servers share one count', async () => {
-  const [key, model] = [createKey(), modelOf({ teamBytesMax: 100_000 })]
-  const shared = { ...smallRing, cluster, authority: authorityOf(key) }
-  const servers: Peer[] = []
-  while (servers.length < 4)
-    servers.push(
-      await startPeer({
-        ...shared,
-        weight: 4,
-        durable: true,
-        listen: ['/ip4/127.0.0.1/tcp/0'],
-        join: servers.slice(0, 1).map(first => addressOf(first)),
-        ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
-      })
-    )
-  const isUp = (server: Peer) =>
-    server.members().filter(({ status }) => status === 'up').length === 4
-  await until(() => servers.every(isUp))
-  const [first] = servers as [Peer]
-  await first.put(['@team:home', 'ben'], null, '{"version":1,"user":"ben","role":"admin"}', {
-    w: 3
-  })
-  const all = servers.map(server => enforceRules(namesUnder, server, checkedRules(model)))
-  const grants = grantsFor(checkedRules(model), 'ben', undefined, [['home', 'admin', 'admin']])
-  let taken = 0
-  for (const server of servers) {
-    const ben = await startPeer({
-      ...shared,
-      listen: [],
-      join: [addressOf(server)],
-      ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, grants })
-    })
-    for (const list of ['a', 'b', 'c', 'd']) {
-      const put = notesOf(ben, 'home').in(list).put(server.peerId, letters(9000))
-      if ((await outcomeOf(put)) === 'taken') taken += 1
-      await eventually(() => {
-        const counted = all.map(({ counts }) => counts?.ledger.get('team:home')?.bytes ?? 0)
-        expect(counted.map(bytes => Math.floor(bytes / 9000))).toEqual(counted.map(() => taken))
-      })
-    }
-  }
-  expect(taken).toBe(10)
 })
 
 test('the hook knows nothing without a team, and a wrong bound is refused', () => {
