@@ -143,6 +143,8 @@ test('a full team takes no more, and its members still read, shrink, delete and 
   await mesh.teams.setSpace('home', 10_000)
   expect((await noteAt(1).get('a')).value).toBe(letters(4000))
   expect(await outcomeOf(noteAt(1).put('a', letters(4500)))).toEqual(teamIsFull)
+  // Ada reads first. If the server is slow, a put keeps a text that she has not seen as a conflict.
+  await notesOf(ada.peer, 'home').in('1').get('a')
   // Her device is new to the entry, which so grows by a few bytes.
   await notesOf(ada.peer, 'home').in('1').put('a', letters(3999))
   await noteAt(2).put('a', 'short')
