@@ -103,7 +103,7 @@ export class Editor {
         resolution: change.resolution
       }),
       sibling: (value, beside) => this.sibling(value, beside, request.expiresAtMs),
-      isExpired: () => this.#msUntilExpiry(request) <= 0
+      isExpired: () => this.#msUntil(request.expiresAtMs) <= 0
     })
     // Ann adds a task by a put, and types its title while that put still waits for the owners. Her
     // update can build only on a final edit, so `finalizeNow` lets it make the put final at once.
@@ -250,25 +250,37 @@ export class Editor {
     return new PendingEdit(this.preparing(key, () => keyBytes(key)))
   }
 
-  /** Shows an edit during its call, but not beyond the expiry that the call names. */
+  /** Shows an edit during its call, but not beyond the expiry that it names or keeps. */
   #showDuring<Result>(
     edit: PendingEdit,
     request: CheckedRequestOptions,
     call: () => Promise<Result>
   ): Promise<Result> {
     const writing = this.#edits.during(edit, call)
-    const leftMs = this.#msUntilExpiry(request)
-    if (leftMs > callMsMax) return writing
-    const cancel = this.#engineLink.clock.schedule(Math.max(leftMs, 0), () => {
+    const hide = (): void => {
       if (edit.item !== undefined) edit.setResult([], edit.isFinal)
       this.#edits.show(edit)
-    })
-    writing.then(cancel, cancel)
+    }
+    let cancel: (() => void) | undefined
+    // An update knows which expiry it keeps only once it has read the entry.
+    edit.onResult = () => {
+      cancel?.()
+      const siblings = edit.item?.siblings ?? []
+      const leftMs = this.#msUntil(request.expiresAtMs ?? keptExpiryMs(siblings))
+      if (hasValue(siblings) && leftMs <= callMsMax)
+        cancel = this.#engineLink.clock.schedule(Math.max(leftMs, 0), hide)
+    }
+    edit.onResult()
+    const end = (): void => {
+      edit.onResult = undefined
+      cancel?.()
+    }
+    writing.then(end, end)
     return writing
   }
 
-  /** Returns `Infinity` if the write names no expiry, or the expiry 0, which means never. */
-  #msUntilExpiry({ expiresAtMs }: CheckedRequestOptions): number {
+  /** Returns `Infinity` without an expiry, and for the expiry 0, which means never. */
+  #msUntil(expiresAtMs: number | undefined): number {
     return (expiresAtMs || Infinity) - this.nowMs
   }
 
@@ -341,7 +353,7 @@ export class Editor {
    * A tab that has just woken up may still show an expired value. The running peer decides that.
    */
   #isExpired({ siblings }: ShownEntry): boolean {
-    return (keptExpiryMs(siblings) || Infinity) <= this.nowMs
+    return this.#msUntil(keptExpiryMs(siblings)) <= 0
   }
 
   /**

@@ -110,6 +110,8 @@ export class PendingEdit {
    * must not be kept waiting.
    */
   onFailure: (() => void) | undefined
+  /** This is called whenever the edit has got a new result. */
+  onResult: (() => void) | undefined
   /** The mirrors that have received the edit. */
   readonly arrivedIn = new Set<Mirror>()
   #request: string | undefined
@@ -121,6 +123,7 @@ export class PendingEdit {
   setResult(siblings: Siblings, isFinal: boolean): void {
     this.item = { item: partsOf(this.key)?.[1] ?? new Uint8Array(0), siblings, context: noContext }
     this.isFinal = isFinal
+    this.onResult?.()
   }
 
   /** Records the request id under which the running peer is about to get the edit. */

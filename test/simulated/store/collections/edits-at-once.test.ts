@@ -298,6 +298,20 @@ test('a put that still waits for the owners leaves the screen when it expires', 
   expect(shown).toEqual(['one', 'brief', ''])
 })
 
+test('an update that is on its way leaves the screen when the expiry that it keeps has come', async () => {
+  const { cluster, tab, screen } = await farDevice()
+  const shown = await screen()
+  const { clock } = cluster.peer(tab)
+  const expiresAt = Math.ceil(clock.wallMs()) + 5000
+  const peer = await cluster.ask(tab, async each => each)
+  await cluster.ask(tab, () => notes(peer).put('a', 'brief', { expiresAt }))
+  await cluster.run(expiresAt - 50 - clock.wallMs())
+  const update = notes(peer).update('a', old => `${old}er`)
+  await cluster.run(100)
+  expect(shown).toEqual(['one', 'brief', 'briefer', ''])
+  await cluster.ask(tab, () => update)
+})
+
 test('offline an update is made to the kept copy within its call', async () => {
   const { cluster, tab, screen } = await farDevice(1)
   const shown = await screen()
