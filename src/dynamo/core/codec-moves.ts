@@ -23,6 +23,8 @@ export interface CodecMove {
   readonly takenTime?: number | undefined
   /** Only for a repair: a value at the destination that is known to be of the same entry. */
   readonly joins?: string | undefined
+  /** True if the move has left values at its source, as a repair does with those of other entries. */
+  readonly leavesValues?: true | undefined
 }
 
 const isRequest = textUpTo(32)
@@ -33,7 +35,8 @@ const isCodecMove = objectOf<CodecMove>({
   tombstone: isRequest,
   put: optional(isRequest),
   takenTime: optional((time): time is number => typeof time === 'number'),
-  joins: optional(isRequest)
+  joins: optional(isRequest),
+  leavesValues: optional((flag): flag is true => flag === true)
 })
 
 /**

@@ -146,8 +146,13 @@ export class CodecEntries {
     const isDeparture = (request: string): boolean =>
       departures.some(({ tombstone }) => tombstone === request)
     // A repair spares the other entries at its keys, but lists their past all the same. That past is
-    // left out here, and so is all that comes first in a repair's list. Its address has those facts.
-    const spared = isOfRepair(sibling.request)
+    // left out here, and so is all that comes first in such a list. A delete that has spared nothing
+    // lists only its own entry, and may be the last write that still knows its past.
+    const mayHaveSpared = (request: string | undefined): boolean =>
+      repairs.some(
+        move => request === move.put || (request === move.tombstone && move.leavesValues)
+      )
+    const spared = mayHaveSpared(sibling.request)
       ? stored.flatMap(each => (each !== sibling && each.value ? each.superseded : []))
       : []
     const requests = [sibling, ...sibling.superseded.slice(0, isFull ? latestWritesMin : undefined)]
@@ -160,7 +165,7 @@ export class CodecEntries {
       if (isDeparture(request) && request !== sibling.request) lives.push([])
       lives.at(-1)?.push(request)
     }
-    const isUseful = ([first]: readonly string[]): boolean => !isOfRepair(first)
+    const isUseful = ([first]: readonly string[]): boolean => !mayHaveSpared(first)
     for (const life of lives.filter(isUseful)) this.#unite(life.map(each => nameOf(path, each)))
     if (isOfRepair(sibling.request)) return
 

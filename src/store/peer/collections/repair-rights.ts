@@ -18,7 +18,8 @@
  * names the tombstone's request id, and with a codec, the tombstone's writer has written the home
  * too.
  */
-import { writerOf } from '../../../dynamo/core/identifiers.ts'
+import { codecMovesIn } from '../../../dynamo/core/codec-moves.ts'
+import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { isMoveTombstone, moveMissedBy } from '../../../dynamo/core/move-traces.ts'
 import { covers } from '../../../dynamo/core/versions/causal-context.ts'
 import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'
@@ -28,6 +29,7 @@ import { isSeries } from '../../../dynamo/core/versions/series.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import type { EngineLink } from '../service/engine-link.ts'
+import type { CodecSite } from './codec-entries.ts'
 import { storedAs, type Site } from './repair.ts'
 
 /** What a key still knows of a move away from it. */
@@ -55,14 +57,18 @@ export function movesFrom({ stored }: Site<object>, ids: readonly string[]): rea
  * writer of the source can forge them (`docs/design/threat-model.md`).
  */
 export function codecMovesTo(
-  home: Site<object>,
-  site: Site<object>,
-  sites: readonly Site<object>[]
+  home: CodecSite,
+  site: CodecSite,
+  sites: readonly CodecSite[]
 ): readonly KnownMove[] {
-  const movesBetween = (from: Site<object>, to: Iterable<Site<object>>): readonly KnownMove[] => {
+  const movesBetween = (from: CodecSite, to: Iterable<CodecSite>): readonly KnownMove[] => {
     const writes = [...to].flatMap(({ stored }) => stored.flatMap(writesOf))
     const writers = new Set(writes.map(({ request }) => writerOf(request)))
-    const ids = from.stored.filter(isMoveTombstone).map(({ request }) => request)
+    // The address still names a tombstone that a write has superseded, as when the entry came back.
+    const ids = [
+      ...from.stored.filter(isMoveTombstone).map(({ request }) => request),
+      ...codecMovesIn(from.address).map(({ tombstone }) => tombstone as RequestId)
+    ]
     return movesFrom(
       from,
       ids.filter(id => writers.has(writerOf(id)))
@@ -167,10 +173,10 @@ export class RepairRights {
    * the addresses that it has written itself.
    */
   mayForwardValue(
-    site: Site<object>,
+    site: CodecSite,
     edit: SiblingInfo,
-    home: Site<object>,
-    sites: readonly Site<object>[]
+    home: CodecSite,
+    sites: readonly CodecSite[]
   ): boolean {
     if (this.isOwnEdit(site, edit, codecMovesTo(home, site, sites))) return true
     const own = site.siblings.filter(each => each.isMove && this.isOwn(site, each))

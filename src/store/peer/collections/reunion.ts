@@ -337,11 +337,12 @@ function besideMoveTombstone(write: RepairWrite): RepairWrite {
   return hasTombstone ? { site, replaces, keepsMoveTombstone: true } : write
 }
 
-function batchKeyOf({ site, movesTo, joins }: RepairWrite): BatchKey {
+function batchKeyOf({ site, value, movesTo, joins, keepsMoveTombstone }: RepairWrite): BatchKey {
   const isOfCodec = !('of' in site.options)
   return {
     key: keyBytes(entryKey(...site.path)),
     waitPolicy: 'always',
+    endsMissedMove: value !== undefined && keepsMoveTombstone !== true,
     route: movesTo && { from: site.path, to: movesTo, isOfCodec, keepsShape: true, joins }
   }
 }

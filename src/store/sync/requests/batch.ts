@@ -20,6 +20,7 @@ import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { moveFollowedMs, outboxInFlightMax } from '../../../dynamo/core/limits.ts'
 import { keyAt } from '../../../dynamo/core/move-traces.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
+import { seenByWriter } from '../../../dynamo/core/versions/beginning.ts'
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { Seen } from '../../../dynamo/core/versions/record.ts'
@@ -67,6 +68,8 @@ export type BatchKey =
       readonly waitPolicy: WaitPolicy
       /** True if the round needs the device's copy, whatever the policy is. */
       readonly needsCopy?: true
+      /** True if the write supersedes even the tombstone that `withoutMissedMove` would keep. */
+      readonly endsMissedMove?: boolean
       /**
        * Only for the key that an entry is moved away from. Its delete leaves *traces*, by which a
        * concurrent edit can follow the entry: a marked tombstone, and perhaps a *forwarding
@@ -293,7 +296,11 @@ export class Batches {
     const { siblings } = goesOnWithoutQuorum
       ? resultOf(run, batchKey.key, found)
       : readResult(run, batchKey.key, found, request)
-    return roundOf(seenIn(run, found.record), siblings)
+    const { record } = found
+    const seen = batchKey.endsMissedMove
+      ? seenByWriter(record, serversMs(run))
+      : seenIn(run, record)
+    return roundOf(seen, siblings)
   }
 
   #writeOf(key: Uint8Array, planned: PlannedWrite): Write {

@@ -135,7 +135,8 @@ export function addressValue(
     tombstone: tombstone.request,
     put: put?.request,
     takenTime: route.hasChange ? undefined : Math.max(0, ...taken.map(each => each.hybridTime)),
-    joins: route.joins
+    joins: route.joins,
+    leavesValues: siblings.some(each => each.value && !taken.includes(each)) || undefined
   }
   return utf8(JSON.stringify([...places, ...codecMovesIn(address, move)]))
 }

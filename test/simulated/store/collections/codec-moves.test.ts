@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { supersededWritesMax } from '../../../../src/dynamo/core/limits.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { encrypted, json, moveEntry, type Peer } from '../../../../src/entry/public.ts'
+import { ada as server } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'
 import { worldOf } from './move-histories.ts'
 
@@ -202,6 +203,71 @@ describe.each(['last-write-wins', joined] as const)('under access rules (%#)', m
     const ofAda = [move('new', 'March'), move('March', 'paid'), write('March', 'Taxi')]
     const { stored } = await inTurn([ofAda, [], [write('new', 'Lunch')]])
     expect(stored).toEqual([[], ['Taxi'], ['Dinner', 'Lunch']])
+  })
+
+  /** Ada has written "Dinner", and all three have read it. Ben and Cem are offline. */
+  async function withTwoOffline() {
+    const cluster = await guardedCluster(1)
+    const client = () => cluster.client(own('u'))
+    const [ada, ben, cem] = [await client(), await client(), await client()]
+    const read = (peer: Peer) =>
+      Promise.all(lists.map(async list => (await notes(peer, list).get('7')).values.toSorted()))
+    await cluster.ask(ada, write('new', 'Dinner'))
+    for (const each of [ben, cem]) await cluster.ask(each, read)
+    for (const each of [ben, cem]) cluster.network.isolate(each)
+    await cluster.run(30_000)
+    /** The server refuses his late writes, and his page has not opened their collection yet. */
+    const reloadOnline = async (who: PeerId): Promise<void> => {
+      await cluster.restart(who)
+      cluster.network.reconnect(who)
+      await cluster.run(30_000)
+    }
+    const afterOpening = async (who: PeerId) => {
+      await cluster.ask(who, read)
+      await cluster.run(120_000)
+      return cluster.ask(ada, read)
+    }
+    return { cluster, ada, ben, cem, reloadOnline, afterOpening }
+  }
+
+  test('a refused edit follows although a write has superseded the tombstone since', async () => {
+    const { cluster, ada, ben, reloadOnline, afterOpening } = await withTwoOffline()
+    await cluster.ask(ben, write('new', 'Lunch'))
+    await cluster.ask(ada, move('new', 'March'))
+    await reloadOnline(ben)
+    await cluster.ask(ada, write('new', 'Taxi'))
+    expect(await afterOpening(ben)).toEqual([['Taxi'], ['Dinner', 'Lunch'], []])
+  })
+
+  test("a second mover finds an entry whose past only a repair's delete knows", async () => {
+    const { cluster, ada, ben, cem, reloadOnline, afterOpening } = await withTwoOffline()
+    await cluster.ask(ben, move('new', 'paid'))
+    await cluster.ask(cem, write('new', 'Lunch'))
+    await cluster.ask(cem, move('new', 'March'))
+    await cluster.ask(ada, write('new', 'Supper'))
+    await reloadOnline(cem)
+    await afterOpening(cem)
+    await cluster.ask(ada, move('March', 'new'))
+    await reloadOnline(ben)
+    const found = await afterOpening(ben)
+    expect(found.filter(values => values.length > 0)).toHaveLength(1)
+  })
+
+  test('an edit of a stray stays at the source if the moved entry has been deleted', async () => {
+    const cluster = await guardedCluster(1)
+    const ben = await cluster.client(own('u'))
+    await cluster.ask(ben, write('new', 'Dinner'))
+    const { context } = await cluster.ask(server, peer => notes(peer, 'new').get('7'))
+    await cluster.ask(ben, move('new', 'March'))
+    const moved = await cluster.ask(ben, peer => notes(peer, 'March').get('7'))
+    await cluster.ask(ben, peer => notes(peer, 'March').delete('7', moved.context))
+    // No server refuses the late edit of a server.
+    await cluster.ask(server, peer => notes(peer, 'new').put('7', context, 'Lunch'))
+    await cluster.ask(ben, write('new', 'Supper'))
+    await cluster.run(30_000)
+    expect(await cluster.ask(ben, peer => peer.outbox())).toEqual([])
+    const { values } = await cluster.ask(server, peer => notes(peer, 'new').get('7'))
+    expect(values).toContain('Supper')
   })
 
   test('a second mover who may not write the first list gets his value back', async () => {

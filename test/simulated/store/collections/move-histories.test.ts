@@ -33,7 +33,7 @@ describe.each(topologies)('in %s', topology => {
 })
 
 describe.each(['clients', 'clients of three servers'] as const)('in %s', topology => {
-  test.each(seeds)("rival movers of a codec's value lose no note, seed %i", async seed => {
+  test.each(seeds)("rival movers of a codec's value leave it once, seed %i", async seed => {
     const story = {
       acts: ['note', 'move', 'move', 'link'],
       hasCodec: true,

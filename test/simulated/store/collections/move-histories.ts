@@ -81,8 +81,8 @@ export interface Story {
   /** The entries are JSON. */
   readonly hasCodec?: true
   /**
-   * Under access rules, several movers may leave a codec's entry twice. So only one device moves,
-   * unless this is set. The history then checks only that no note is lost.
+   * Under access rules, only one device moves a codec's entries, unless this is set. An entry may
+   * then stay twice, but only if somebody has acted on a copy that waited to be joined.
    */
   readonly hasRivals?: true
 }
@@ -151,6 +151,21 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const deleted = new Set<string>()
   const reset = new Set<string>()
   const hours = new Map<string, number>(tags.map(tag => [tag, 1]))
+  const arrivals: { peer: string; source: string; place: string }[] = []
+  /** The places at which the moves of other devices have made a copy, and are not finished. */
+  let unfinished: readonly string[] = []
+  const unfinishedBeside = async (device: PeerId): Promise<readonly string[]> => {
+    const places: string[] = []
+    for (const other of devices.filter(each => each !== device)) {
+      const outbox = await cluster.ask(other, peer => peer.outbox())
+      const unsent = outbox.map(({ list, item }) => `${list}/${item}`)
+      const own = arrivals.filter(({ peer, source }) => peer === other && unsent.includes(source))
+      places.push(...own.map(({ place }) => place))
+    }
+    return places
+  }
+  /** The tags of the entries of which somebody has acted on a copy that waited to be joined. */
+  const disturbed = new Set<string>()
   let moves = 0
   for (const [at, tag] of tags.entries())
     await cluster.ask(devices[0], peer =>
@@ -179,6 +194,8 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     }
     const change = story.hasCodec ? noting : story.hasArchive && ((old: Card) => fitted(old, to))
     if (!(await moveEntry(from, id, { to: listAt(peer, to), newId, change })).isMoved) return
+    if (unfinished.includes(`${to}/${newId}`)) disturbed.add(tag)
+    arrivals.push({ peer: peer.peerId, source: `u:${list}/${id}`, place: `${to}/${newId}` })
     moves++
     // The move of a codec's value takes the merge of its siblings along, as an update would.
     for (const each of mergedAway) owed.delete(each)
@@ -191,6 +208,8 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const { list, id, value, notes } = picked
     const [from, { tag }] = [listAt(peer, list), value]
     log.push(`  ${list}/${id} ${notes.join()}`)
+    const isShownTwice = shown.filter(each => each.value.tag === tag).length > 1
+    if (isShownTwice || unfinished.includes(`${list}/${id}`)) disturbed.add(tag)
     if (act === 'move') {
       await move(peer, shown, picked)
     } else if (act === 'count') {
@@ -255,6 +274,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const [drawn, act] = [pick(devices), opening[step] ?? pick(story.acts)]
     const device = hasOneMover && act === 'move' ? devices[0] : drawn
     log.push(`${devices.indexOf(device)} ${act} n${step}`)
+    if (story.hasRivals) unfinished = await unfinishedBeside(device)
     if (act === 'link') {
       if (!offline.delete(device)) offline.add(device)
       cluster.heal()
@@ -290,7 +310,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
   const sum = (counts: Iterable<number>) => [...counts].reduce((all, each) => all + each, 0)
   const checkCopies = (tag: string): void => {
     const counts = first.filter(({ value }) => value.tag === tag).map(({ value }) => value.hours)
-    if (story.hasRivals) expect(counts, told).not.toEqual([])
+    if (story.hasRivals && disturbed.has(tag)) expect(counts, told).not.toEqual([])
     else if (deleted.has(tag)) expect(counts.length, told).toBeLessThan(2)
     // The archive keeps no hours, a codec's merge adds none up, and a reset drops them.
     else if (story.hasArchive ?? story.hasCodec ?? reset.has(tag))
