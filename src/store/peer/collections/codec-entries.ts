@@ -43,11 +43,14 @@ const isRepair = ({ joins }: Move): boolean => joins !== undefined
 
 export class CodecEntries {
   readonly #sites: readonly CodecSite[]
+  readonly #hasServersTime: boolean
   readonly #moves: readonly Move[]
   readonly #parents = new Map<string, string>()
 
-  constructor(sites: readonly CodecSite[]) {
+  /** `hasServersTime` says that the movers have dated their addresses by the servers' clocks. */
+  constructor(sites: readonly CodecSite[], hasServersTime: boolean) {
     this.#sites = sites
+    this.#hasServersTime = hasServersTime
     // A move whose source still has the value is under way, or was refused.
     this.#moves = sites.flatMap(({ path, address, siblings }) =>
       codecMovesIn(address)
@@ -161,7 +164,12 @@ export class CodecEntries {
       .filter(request => isDeparture(request) || spared.every(each => each.request !== request))
 
     const lives: string[][] = [[]]
-    for (const request of requests) {
+    const times = new Map([
+      ...arrivals.map(({ put, atMs }) => [put, atMs] as const),
+      ...departures.map(({ tombstone, atMs }) => [tombstone, atMs] as const)
+    ])
+    times.delete(sibling.request)
+    for (const request of this.#hasServersTime ? inOrderOfTimes(requests, times) : requests) {
       if (isDeparture(request) && request !== sibling.request) lives.push([])
       lives.at(-1)?.push(request)
     }
@@ -203,6 +211,20 @@ export class CodecEntries {
     const parent = this.#parents.get(name)
     return parent === undefined ? name : this.#rootOf(parent)
   }
+}
+
+/**
+ * A list of superseded writes is only roughly in order, so an arrival may come after a departure
+ * that was before it. This sorts the writes that have a time among their own places, latest first.
+ */
+function inOrderOfTimes(
+  requests: readonly string[],
+  times: ReadonlyMap<string | undefined, number>
+): readonly string[] {
+  const sorted = requests
+    .filter(request => times.has(request))
+    .toSorted((a, b) => (times.get(b) ?? 0) - (times.get(a) ?? 0))
+  return requests.map(request => (times.has(request) ? (sorted.shift() ?? request) : request))
 }
 
 /** `Map.groupBy`, which the oldest supported browsers lack. */

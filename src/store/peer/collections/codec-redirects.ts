@@ -14,6 +14,7 @@ import { supersededBy } from '../../../dynamo/core/versions/puts.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { MovedWrite } from '../../sync/outbox/moved-writes.ts'
+import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import type { BatchDependencies } from './batch.ts'
 import type { CodecSite, Copy } from './codec-entries.ts'
 import { CodecRepairs, latestFirst, removalOf, valueOf } from './codec-repairs.ts'
@@ -43,18 +44,21 @@ export class CodecRedirects implements Redirects<CodecSite> {
     const copies = this.#copiesOfEdit(site, write)
       .map(each => withoutLeaving(each, sibling.writerReplica))
       .filter(each => !isAt(site, each) && each.values.length > 0)
-    // The moved entry has been deleted, and an edit wins over a delete.
-    if (copies.length === 0) {
-      const repair = [{ site, replaces: [], value, expiresAtMs: keptExpiryMs([sibling]) }]
+    const home = copies.find(each => this.#mayFollow(site, sibling, each))
+    // The write is not stored, so what goes at its key are the values that it would have superseded.
+    const seen = valuesSupersededBy(site, [write])
+    const isBack = home === undefined && followsOwnMove(site, write)
+    // The moved entry has been deleted, and an edit wins over a delete. Or this device has moved it
+    // away and back, and the redirect of that first move will join the copies.
+    if (copies.length === 0 || isBack) {
+      const replaces = isBack ? seen : []
+      const repair = [{ site, replaces, value, expiresAtMs: keptExpiryMs([sibling]) }]
       return { repair, result: 'arrived', foundNoHome: true }
     }
-    const home = copies.find(each => this.#mayFollow(site, sibling, each))
     if (home === undefined) return cannotFollow
     const isLateEdit = !this.#repairs.entries.isArrival(site.path, sibling.requestId)
     const put = this.#repairs.carry({ site, sibling, isLateEdit }, home)
     if (put && !home.site.mayWrite) return cannotFollow
-    // The write is not stored, so what goes at its key are the values that it would have superseded.
-    const seen = valuesSupersededBy(site, [write])
     const removal = seen.length === 0 ? [] : [removalOf(site, seen, home)]
     return { repair: put ? [put, ...removal] : removal, result: 'arrived' }
   }
@@ -183,6 +187,12 @@ export class CodecRedirects implements Redirects<CodecSite> {
 }
 
 const isAt = ({ path }: CodecSite, { site }: Copy): boolean => site.path === path
+
+/** True if `write` was made on top of this device's move from `site`, which is not stored yet. */
+const followsOwnMove = ({ address }: CodecSite, { stored }: MovedWrite): boolean =>
+  codecMovesIn(address).some(({ tombstone }) =>
+    stored.superseded.some(({ request, dot }) => request === tombstone && isProvisional(dot))
+  )
 
 /**
  * Leaves out the values that a move of this device is about to delete. The put of that move may be

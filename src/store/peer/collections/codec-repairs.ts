@@ -43,7 +43,7 @@ export class CodecRepairs {
     this.#dependencies = dependencies
     this.#sites = sites
     this.#rights = new RepairRights(dependencies.engineLink)
-    this.entries = new CodecEntries(sites)
+    this.entries = new CodecEntries(sites, !this.#rights.areUnlimited)
   }
 
   /** The next repair that these keys need, if any. */
