@@ -154,7 +154,7 @@ export class Actors {
     isPut: boolean,
     request?: string
   ): Writer {
-    const entry = JSON.stringify(key)
+    const entry = (): string => JSON.stringify(key)
     const nowMs = Math.floor(wallMs)
     const device = deviceOf(this.#peer.peerId)
     /** The state of this edit's actor before the edit. */
@@ -172,7 +172,7 @@ export class Actors {
         previous === undefined ||
         !mayContinue(previous, new Map([[previous.actor, 0], ...seen]))
       ) {
-        const last = this.#lastStates.get(entry)
+        const last = this.#lastStates.get(entry())
         previous = mayContinue(last) ? last : this.#newActor(device, seen, nowMs)
       }
       return { actor: previous.actor, counter: previous.counter + 1 }
@@ -180,7 +180,7 @@ export class Actors {
     const expectTrace = (trace: number): void => {
       if (previous === undefined) return
       const { actor, counter } = previous
-      this.#lastStates.set(entry, { actor, counter: counter + 1, atMs: nowMs, trace })
+      this.#lastStates.set(entry(), { actor, counter: counter + 1, atMs: nowMs, trace })
     }
     const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
       this.#succeeded.get(actor + counter) === true

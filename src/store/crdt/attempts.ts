@@ -175,6 +175,7 @@ function withOldestDropped(after: DotStore, annotations: readonly Dotted[]): Dot
 
 /** The store in which no counter counts a request more than once. */
 export function withRepeatsUndone(store: DotStore): DotStore {
+  if (annotationsOf(store.root).length < 2) return store
   const inOrder = annotationsOf(store.root).toSorted(([a], [b]) => compare(a, b))
   const root = duplicatesBy(inOrder, requestOf).reduce(
     (node, [, annotations]) => undoneBelow(node, annotations.flatMap(additionsInAnnotation), 0),

@@ -206,14 +206,17 @@ export function decodeStoreText(text: string): DotStore {
 }
 
 /**
- * The JSON values that were parsed to validate the last decoded store, cached for their first read.
+ * The JSON values that were parsed to validate the last decoded store, cached for its reads.
  */
 let parsedValues = new Map<Dotted, unknown>()
 
 /** The parsed JSON of a value. Each caller gets an object of its own. */
 export function jsonOf(value: Dotted): unknown {
   const json = parsedValues.get(value)
-  return parsedValues.delete(value) ? json : parsed(value[JSON_TEXT])
+  if (json === undefined) return parsed(value[JSON_TEXT])
+  // An object is given out once. A text or a number serves all of an edit's reads.
+  if (typeof json === 'object') parsedValues.delete(value)
+  return json
 }
 
 export function storeOf(text: string): DotStore {

@@ -41,11 +41,11 @@ export function hasFingerprint(root: DotNode, request: string): boolean {
  * edit. Also drops duplicates, and the oldest blocks beyond the limit.
  */
 export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, number>): DotNode {
+  if (timesMs.size === 0 && !root.children.has(FINGERPRINTS_NODE)) return root
   const blocks = [
     ...childOf(root, FINGERPRINTS_NODE).values,
     ...[...timesMs].map(([request, timeMs]) => blockOf(fingerprintOf(request), timeMs, timeMs))
   ]
-  if (blocks.length === 0) return root
   const remaining: Dotted[] = []
   let lengthLeft = requestFingerprintsMax * fingerprintLength
   for (const block of blocks.sort(byTime).reverse()) {

@@ -121,7 +121,7 @@ function addValues(past: Past, values: readonly Dotted[]): Past {
  * True for the result of an upgrade, whose actor has no full stop, unlike that of a device. It is
  * also true for an edit of release 0.1.0, which costs only one needless run in a past.
  */
-const isOfUpgrade = ([actor]: Dotted): boolean => /^[^*.][^.]*$/.test(actor)
+const isOfUpgrade = (value: Dotted): boolean => !isStamped(value) && /^[^.]+$/.test(value[ACTOR])
 
 /** An upgrade may be made again under another name, so its result is known by its content. */
 const runOfResult = (value: Dotted): string => runName(crc32(utf8(value[JSON_TEXT])))
@@ -142,10 +142,11 @@ function historyOf(values: readonly Dotted[]): Past {
 }
 
 function textOfPast({ runs, unstampedUntilMs }: Past, runsMax: number): string {
-  const parts = [...runs]
-    .slice(0, runsMax)
-    .map(([run, counter]) => (counter === 1 ? run : `${run}(${counter})`))
-  return parts.join('') + (unstampedUntilMs < 0 ? '' : `<${unstampedUntilMs.toString(36)}>`)
+  let text = ''
+  let count = 0
+  for (const [run, counter] of runs)
+    if (count++ < runsMax) text += counter === 1 ? run : `${run}(${counter})`
+  return text + (unstampedUntilMs < 0 ? '' : `<${unstampedUntilMs.toString(36)}>`)
 }
 
 /**

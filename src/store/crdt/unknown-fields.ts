@@ -112,6 +112,8 @@ export class UnknownFields {
       },
       mayCarry: () => this.#sources.has(site.id),
       carriedInto: (before, after, edit) => {
+        // A type without dots has no map, so an edit of it adds and removes no key.
+        if (before !== undefined && !type.needsDots) return after
         // The keys that the edit has removed come first, since its new keys may be those, moved.
         if (before !== undefined)
           forEachMissingKey(top(), before.root, after.root, (part, node) =>

@@ -41,11 +41,14 @@ export function withWriters(store: DotStore, bylines: readonly string[]): DotSto
   const { values } = childOf(store.root, WRITERS_NODE)
   if (values.length + bylines.length === 0) return store
   const tags = tagsIn(store.root, new Set())
-  const known = bylinesOf(store)
-  const all = bylines.every(byline => known.includes(byline))
-    ? known
-    : [...new Set([...known, ...bylines])]
-  const text = all
+  const listed = values.length === 1 ? (values[0]?.[0].split(' ') ?? []) : []
+  // Most edits are by a listed writer, and take nobody's last value.
+  const isRight =
+    listed.length > 0 &&
+    bylines.every(byline => listed.includes(byline)) &&
+    listed.every(byline => tags.has(tagIn(byline)))
+  if (isRight) return store
+  const text = [...new Set([...bylinesOf(store), ...bylines])]
     .filter(byline => tags.has(tagIn(byline)))
     .sort()
     .join(' ')

@@ -7,16 +7,21 @@
  * collection. So every finished request would survive into the old generation, with all that it
  * refers to. Here each value is wrapped in a cell, which `delete` empties, so a discarded table
  * keeps only empty cells alive.
+ *
+ * A `Map` also replaces its table whenever it becomes empty, which would be after each request of a
+ * quiet peer. So the map always has one entry, the `placeholder`, whose cell is empty.
  */
 export class InFlightMap<Key, Value extends object> {
-  readonly #cells = new Map<Key, Cell<Value>>()
+  readonly #cells = new Map<Key, Cell<Value>>([[placeholder as Key, new Cell<Value>(undefined)]])
 
   get size(): number {
-    return this.#cells.size
+    return this.#cells.size - 1
   }
 
   get oldest(): Value | undefined {
-    return this.#cells.values().next().value?.value
+    const cells = this.#cells.values()
+    cells.next()
+    return cells.next().value?.value
   }
 
   get(key: Key): Value | undefined {
@@ -34,18 +39,20 @@ export class InFlightMap<Key, Value extends object> {
     return this.#cells.delete(key)
   }
 
-  keys(): Iterable<Key> {
-    return this.#cells.keys()
+  keys(): readonly Key[] {
+    return [...this.#cells.keys()].slice(1)
   }
 
   *values(): IterableIterator<Value> {
-    for (const { value } of this.#cells.values()) yield value as Value
+    for (const { value } of this.#cells.values()) if (value !== undefined) yield value
   }
 
   *[Symbol.iterator](): IterableIterator<readonly [Key, Value]> {
-    for (const [key, { value }] of this.#cells) yield [key, value as Value]
+    for (const [key, { value }] of this.#cells) if (value !== undefined) yield [key, value]
   }
 }
+
+const placeholder: unknown = Symbol('placeholder')
 
 /**
  * A cell is an instance of a class, because V8 may decide to allocate all objects of an object
@@ -54,7 +61,7 @@ export class InFlightMap<Key, Value extends object> {
 class Cell<Value> {
   value: Value | undefined
 
-  constructor(value: Value) {
+  constructor(value: Value | undefined) {
     this.value = value
   }
 }

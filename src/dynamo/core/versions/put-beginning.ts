@@ -16,6 +16,8 @@ import { withOpenCuts, withOwnOrigin, type ExpiringPut } from './put-expiry.ts'
 
 /** The context that a put sends, with its creation marker and the origin of its expiry. */
 export function seenByPut(seen: Seen, put: ExpiringPut): Seen {
+  // Most keys have never had an expiry, and so have no creation marker.
+  if (!usesExpiry(put) && !seen.writes.some(isBeginning)) return withOwnOrigin(seen, put)
   const markers = seen.writes.filter(isExpiryMarker)
   const { context, writes } = withBeginning(
     { context: seen.context, writes: withExpiryMarkers(seen.writes, []) },
@@ -30,18 +32,21 @@ export function seenByPut(seen: Seen, put: ExpiringPut): Seen {
  * - Her context has only a marker, and names no real write. Such a context means that the value has
  *   expired or was deleted, so the put begins a new value, with a new marker. A page that is still
  *   starting gives such a context (`store/peer/tabs/early-reads.ts`).
- * - She has read no marker. If the put has an expiry, or names `Infinity`, it makes the key's first
+ * - She has read no marker. The put has an expiry, or names `Infinity`, and so makes the key's first
  *   marker.
  */
-function withBeginning(seen: Seen, { wallMs, expiresAtMs, intent }: ExpiringPut): Seen {
+function withBeginning(seen: Seen, put: ExpiringPut): Seen {
+  const { wallMs, expiresAtMs } = put
   if (seen.writes.some(isBeginning)) {
     const isValueGone = seen.writes.every(isBeginning)
     return isValueGone ? afterEnd(seen, wallMs) : seen
   }
   const first = { generation: 0, createdMs: wallMs }
-  const usesExpiry = expiresAtMs > 0 || intent === 'named'
-  return usesExpiry ? withMarker(seen, encodeMarker(first, expiresAtMs || Infinity)) : seen
+  return withMarker(seen, encodeMarker(first, expiresAtMs || Infinity))
 }
+
+const usesExpiry = ({ expiresAtMs, intent }: ExpiringPut): boolean =>
+  expiresAtMs > 0 || intent === 'named'
 
 /** Gives a context the next generation's marker, so that a put with it begins a new value. */
 export function afterEnd(ended: Seen, wallMs: number): Seen {

@@ -170,12 +170,12 @@ export function markersOf(
 ): readonly SupersededWrite[] {
   const carried: SupersededWrite[] = []
   for (const write of filtered(writes, isExpiryMarker)) {
-    const marker = isOrigin(write) ? decodeExpiryMarker(write.request) : undefined
-    if (marker === undefined) carried.push(write)
-    else if (marker.atMs === markedMs(expiresAtMs)) {
+    const id = write.request
+    if (!id.startsWith(originTag)) carried.push(write)
+    else if (timeIn(id) === markedMs(expiresAtMs)) {
       const holder = fingerprintOf(request).slice(-noHolder.length)
-      if (marker.holder === unsentHolder || marker.holder === holder)
-        carried.push(encodeExpiryMarker(originTag, marker.origin, marker.atMs, holder))
+      if (id.endsWith(unsentHolder) || id.endsWith(holder))
+        carried.push(asMarker(id.slice(0, -holder.length) + holder))
     }
   }
   return carried

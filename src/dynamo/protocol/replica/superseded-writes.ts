@@ -34,9 +34,8 @@ export class SupersededWrites {
    */
   remember(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {
     if (before === after || before.siblings.length === 0) return
-    const current = new Set(after.siblings.map(({ request }) => request))
     for (const { request, dot } of before.siblings) {
-      if (current.has(request)) continue
+      if (after.siblings.some(each => each.request === request)) continue
       const name = nameOf(key, request)
       this.#recent.set(name, { request, dot })
       const pin = this.#pinned.get(name)

@@ -42,6 +42,8 @@ interface Counting extends Routing {
  * acknowledged write being on two disks.
  */
 function countedForCall(routing: Counting, peers: readonly PeerId[]): readonly PeerId[] {
+  // A lone server asks several times in each call, and no rule can leave it out.
+  if (peers.length === 1 && peers[0] === routing.self) return peers
   for (const island of routing.islands.servers)
     if (peers.includes(island) && routing.isReachable(island)) return [island]
   const counted = countedOf(routing, peers)

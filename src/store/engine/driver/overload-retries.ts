@@ -101,32 +101,31 @@ export class OverloadRetries {
     const { clock, metrics } = this.#dependencies
     const lastAttemptMs = Math.min(lastAttempt.share * subject.timeoutMs, lastAttempt.msMax)
     let endsAtMs = clock.monotonicMs() + subject.timeoutMs
-    const beginAndExtendDeadline: BeginCall = (call, failed, leftMs) => {
+    const beginAndExtendDeadline: BeginCall = (call, failed, queueLeftMs) => {
       // On a device, the time that the first attempt has waited in the queue may not count against
       // the timeout (`hasIdleTimeout` in `calls.ts`). So the deadline moves to what the queue says
       // is left.
-      endsAtMs = Math.max(endsAtMs, clock.monotonicMs() + leftMs)
-      begin(call, failed, leftMs)
+      endsAtMs = Math.max(endsAtMs, clock.monotonicMs() + queueLeftMs)
+      begin(call, failed, queueLeftMs)
     }
     /** The time that is left for pauses, before the last attempt must begin. */
     const spareMs = (): number => Math.floor(endsAtMs - lastAttemptMs - clock.monotonicMs())
+    const leftMs = (): number => Math.max(Math.floor(endsAtMs - clock.monotonicMs()), 1)
     let hasPaused = false
     /** The latest attempt that may have stored the write. */
     let indeterminate: PutOutcome | undefined
     for (let retries = 0; ; retries++) {
       let isShed = false
       // 1. Wait for the paused writes of this key that were made earlier (`paused-writes.ts`).
-      while (spareMs() > 0) {
-        if (write === undefined) break
-        const earlier = this.#writeToWaitFor(subject, write)
-        if (earlier === undefined) break
+      for (;;) {
+        const earlier = write && this.#writeToWaitFor(subject, write)
+        if (write === undefined || earlier === undefined || spareMs() <= 0) break
         this.#pausedWrites.paused(write)
         await this.#pause(subject, spareMs(), earlier)
         hasPaused = true
       }
       // 2. Make an attempt. The call ends unless an overload refuses it, and time is left.
-      const timeoutMs = Math.max(Math.floor(endsAtMs - clock.monotonicMs()), 1)
-      const next = hasPaused ? { ...subject, timeoutMs, hasIdleTimeout: false } : subject
+      const next = hasPaused ? { ...subject, timeoutMs: leftMs(), hasIdleTimeout: false } : subject
       /** Ends the call with this attempt's refusal, if it gets no further attempt. */
       let giveUp: () => CallOutcome
       try {

@@ -98,10 +98,10 @@ export class Editor {
       format,
       change,
       shown,
-      newWriter: name => ({
-        ...this.writer(key, change.isPut, name),
-        resolution: change.resolution
-      }),
+      newWriter: name => {
+        const writer = this.writer(key, change.isPut, name)
+        return change.resolution ? { ...writer, resolution: change.resolution } : writer
+      },
       sibling: (value, beside) => this.sibling(value, beside, request.expiresAtMs),
       isExpired: () => this.#msUntil(request.expiresAtMs) <= 0
     })

@@ -553,7 +553,7 @@ function readEach<Part, Value>(
   }
   try {
     if (parts.length > 0) {
-      const read = Object.assign(merge(parts, readable), { error })
+      const read = { error, ...merge(parts, readable) }
       return expiresAt === 0 ? read : { ...read, expiresAt }
     }
   } catch (cause) {

@@ -40,13 +40,32 @@ export function copyWithoutMinusZero<Value>(value: Value): Value {
  * @example const copy = jsonCopy({ title: 'Milk' })
  */
 export function jsonCopy<Value>(value: Value): Value {
-  return JSON.parse(jsonText(value, false)) as Value
+  return checked(value, false, copyOf) as Value
 }
 
-function jsonText(value: unknown, takesMinusZero: boolean): string {
+/** Each edit makes a copy. For a small value, this is quicker than a trip through JSON text. */
+function copyOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return Array.from(value, copyOf)
+  const copy: Record<string, unknown> = { ...value }
+  for (const name of Object.keys(copy)) {
+    if (copy[name] === undefined) Reflect.deleteProperty(copy, name)
+    else copy[name] = copyOf(copy[name])
+  }
+  return copy
+}
+
+const jsonText = (value: unknown, takesMinusZero: boolean): string =>
+  checked(value, takesMinusZero, JSON.stringify)
+
+function checked<Result>(
+  value: unknown,
+  takesMinusZero: boolean,
+  convert: (value: unknown) => Result
+): Result {
   try {
     check(value, '$', [], takesMinusZero)
-    return JSON.stringify(value)
+    return convert(value)
   } catch (error) {
     if (error instanceof StoreError) throw error
     throw new StoreError(

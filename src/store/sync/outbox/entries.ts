@@ -275,7 +275,7 @@ export class Entries implements OwnWrites {
 
   /** The keys of a span that have a write which is not refused, by {@link toMapKey}. */
   namesIn(span: Span): readonly string[] {
-    const names = [...this.#byKey.keys()].filter(name => isInSpan(span, name))
+    const names = this.#byKey.keys().filter(name => isInSpan(span, name))
     // Each page of a list asks, so thousands of delivered writes must not be visited one by one.
     if (this.at.refused.entries.size + this.at.redirected.entries.size === 0) return names
     return names.filter(name => this.of(name).some(({ stage }) => stage !== 'refused'))
