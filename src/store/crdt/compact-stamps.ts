@@ -102,7 +102,7 @@ export function compactStamps(root: PlainNode): void {
   const spelled = ([stamp, , timeMs]: Dotted): string => {
     if (!stamp.startsWith('*')) return stamp
     const tag = tagIn(stamp.slice(1))
-    const creation = stampOfCreation.exec(stamp)
+    const creation = stamp.startsWith(tag, 1 + tagLength) ? stampOfCreation.exec(stamp) : null
     if (creation !== null && tag === creationTag(tag.slice(0, 2), timeMs))
       return tag.slice(0, 2) + creation[2] + take(tag, () => true) + (creation[3] ?? '')
     const packed = take(tag, each => tagOfPacked(each) === tag)
@@ -128,7 +128,7 @@ export function expandStamps(root: unknown): void {
     // Each read of an entry comes here, so the common cases need no regular expression.
     if (stored.length === 3) return stampOfFirst(stored, timeMs)
     if (stored.startsWith('*')) return stored
-    if (stampWithId.test(stored)) {
+    if (stored.startsWith('&') && stampWithId.test(stored)) {
       const packed = stored.slice(1, 1 + packedLength)
       const tag = tagOfPacked(packed)
       bylines.push(bylineOfPacked(packed, tag))

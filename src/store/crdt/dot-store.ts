@@ -223,8 +223,14 @@ export function storeOf(text: string): DotStore {
   parsedValues = new Map()
   const [version, seen, root] = list(parsed(text), 3)
   expandStamps(root)
-  return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
+  return { version: count(version), seen: vectorOf(seen), root: nodeOf(root) }
 }
+
+/** An entry without counters, sets and maps has no actors. */
+const noActors: DotStore['seen'] = new Map()
+
+const vectorOf = (plain: unknown): DotStore['seen'] =>
+  list(plain).length === 0 ? noActors : new Map(pairs(plain, count))
 
 export function nodeOf(plain: unknown, depth = 0): DotNode {
   if (depth > jsonDepthMax) malformed()
@@ -297,6 +303,8 @@ export function isSameJson(a: unknown, b: unknown): boolean {
 }
 
 export function parsed(json: string): unknown {
+  // Most records have a flag, and a call of the parser costs more than the rest of its read.
+  if (json === 'true' || json === 'false') return json === 'true'
   try {
     return JSON.parse(json)
   } catch {

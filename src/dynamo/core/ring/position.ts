@@ -10,6 +10,7 @@
  * trie over positions therefore has each partition as a subtree, and needs no separate index by
  * partition.
  */
+import { toMapKey } from '../bytes/bytes.ts'
 import { StoreError } from '../errors.ts'
 import { md5 } from '../bytes/hash.ts'
 import { partitionsMax } from '../limits.ts'
@@ -37,11 +38,19 @@ export function position(key: Uint8Array): Position {
   const parts = partsOf(key)
   if (parts === undefined) return md5(key)
   // The result is the first two bytes of the list's MD5, followed by the first 14 of the whole
-  // key's MD5. The list's bytes are taken with `slice`, which copies. `subarray` would make V8 move
-  // the small array out of its heap, and that costs more than the hash.
+  // key's MD5.
   const mixed = md5(key).copyWithin(sharedBytes, 0)
-  mixed.set(md5(parts[0]).slice(0, sharedBytes))
+  mixed.set(bytesOfList(parts[0]))
   return mixed
+}
+
+/** Most keys belong to the same list as the key before them, so its hash is cached. */
+let lastList: { readonly name: string; readonly bytes: Uint8Array } | undefined
+
+function bytesOfList(list: Uint8Array): Uint8Array {
+  const name = toMapKey(list)
+  if (lastList?.name !== name) lastList = { name, bytes: md5(list).slice(0, sharedBytes) }
+  return lastList.bytes
 }
 
 /**

@@ -99,13 +99,14 @@ function ownMarkers(
   { expiresAtMs, intent, isClient, writer, wallMs }: ExpiringPut
 ): readonly SupersededWrite[] {
   const atMs = markedMs(expiresAtMs)
-  const allCuts = markersIn(writes, cutTag)
+  const seenMarkers = filtered(writes, isExpiryMarker)
+  const allCuts = markersIn(seenMarkers, cutTag)
   const cuts = filtered(allCuts, cut => cut.atMs !== openCutMs)
   // An origin that has taken the time of its cut has ended.
   const hasEnded = (read: ExpiryMarker): boolean =>
     read.atMs < markedMs() && cuts.some(cut => cut.origin === read.origin && cut.atMs === read.atMs)
   const shown = filtered(
-    markersIn(writes, originTag),
+    markersIn(seenMarkers, originTag),
     read => (read.holder === noHolder || read.holder === unsentHolder) && !hasEnded(read)
   )
   // An open cut does not say when the deleted value was to expire, so that counts as never.

@@ -281,7 +281,7 @@ export class Editor {
 
   /** Returns `Infinity` without an expiry, and for the expiry 0, which means never. */
   #msUntil(expiresAtMs: number | undefined): number {
-    return (expiresAtMs || Infinity) - this.nowMs
+    return expiresAtMs ? expiresAtMs - this.nowMs : Infinity
   }
 
   /**
