@@ -134,11 +134,18 @@ export class DataTypeRedirects implements Redirects<TypedSite> {
     if (own === undefined) return resend
     // A planted address may lead to any copy. So the other one must have left a key of the own one.
     const ownSites = this.#sitesOf(own, source)
+    // A refused tombstone has deleted nothing yet, so the value that its move took along may still be
+    // at the source. A server also refuses a move that has missed only another entry of that id.
+    // Moving that value again would be refused again, and push the real moves out of the lineage.
+    const takenAlong = source.moved.flatMap(({ sibling, stored }) =>
+      sibling.isMove ? stored.superseded.map(({ request }): string => request) : []
+    )
     const isOther = (each: Replica): boolean =>
       each.site !== own.site &&
       isCopyOf(each, own) &&
-      (each.site === source ||
-        (isRivalOf(each, own) && ownSites.some(site => movesTo(each, site).length > 0)))
+      (each.site === source
+        ? each.siblings.some(({ requestId }) => !takenAlong.includes(requestId))
+        : isRivalOf(each, own) && ownSites.some(site => movesTo(each, site).length > 0))
     const other = latestOf(this.#repairs.replicas.filter(isOther))
     // If the entry is back at its source, there is nothing left to delete.
     if (other === undefined)

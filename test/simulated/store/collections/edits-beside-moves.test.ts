@@ -192,6 +192,18 @@ describe('under access rules', () => {
     expect([...seen]).not.toContain('refused')
   })
 
+  test('an entry leaves the id of an edited entry by one move, and not by many', async () => {
+    const { cluster, ada, ben } = await withLateTip(['u:firm'])
+    await cluster.ask(ada, peer => bills(peer, lists[1]).put('7', { title: 'Taxi', euros: 12 }))
+    await cluster.ask(ada, tip(lists[1]))
+    await cluster.ask(ben, move(...lists))
+    cluster.heal()
+    expect(await afterLook(cluster, ben, ...lists)).toEqual([tipped, { title: 'Taxi', euros: 17 }])
+    // An entry remembers only its last moves, and a late edit can follow no earlier one.
+    const { siblings } = await cluster.ask(ada, peer => peer.get([lists[1], '7']))
+    expect(siblings.filter(({ isMove }) => isMove)).toHaveLength(1)
+  })
+
   test('a call that is refused for a move resolves, and its edit follows', async () => {
     const { cluster, ada, ben } = await withLateTip(['u:firm'])
     const late = await cluster.ask(ben, peer => peer.get([lists[0], '7']))
