@@ -19,6 +19,8 @@ import {
   type SiblingInfo
 } from '../../../../src/entry/public.ts'
 import { simulateCluster, type Cluster } from '../../../../src/simulation/cluster/cluster.ts'
+import { openBatches } from '../../../../src/store/peer/collections/batch.ts'
+import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { addTab, clusterOf } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'
 
@@ -89,6 +91,35 @@ export interface Story {
 
 /** Each history begins with a move while somebody may be offline. */
 const opening: readonly Act[] = ['link', 'link', 'move']
+
+/**
+ * Returns the notes that the reset has replaced. Those are the ones that its batch has read, and a
+ * repair may have brought one of them since the look before it.
+ */
+async function resetEntry(
+  peer: Peer,
+  from: DataTypeCollection<Card>,
+  [list, id]: readonly [string, string],
+  fresh: Card
+): Promise<readonly string[]> {
+  let read: readonly SiblingInfo[] = []
+  await peer.batch(batch => {
+    batch.delete(from, id)
+    batch.put(from, id, fresh)
+    // No public call shows the conflicts that a batch has read, so this step looks on.
+    openBatches.get(batch)?.add(
+      { key: keyBytes([list, id]), waitPolicy: 'never' },
+      {
+        valueAfter: (_own, round) => {
+          read = round?.siblings ?? []
+          return 'unchanged'
+        }
+      }
+    )
+  })
+  const { value, conflicts } = from.decode(id, read)
+  return [value?.note ?? '', ...(conflicts?.note ?? []).map(each => each.value)]
+}
 
 /** Returns the number of moves that were made. */
 export async function playMoves(topology: Topology, seed: number, story: Story): Promise<number> {
@@ -184,7 +215,9 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
     const [from, { tag }] = [listAt(peer, list), value]
     // The move of a copy that waits for its repair would be a second move.
     if (hasOneMover && shown.filter(each => each.value.tag === tag).length > 1) return
-    const to = pick(lists.filter(each => each !== list))
+    const drawn = pick(lists.filter(each => each !== list))
+    // A move onto an id that is known to be taken fails, so the first one goes to the empty list.
+    const to = story.sharesId && moves === 0 ? 'c' : drawn
     const newId = story.sharesId ? id : tag + pick(['', '', '2'])
     log.push(`  to ${to}/${newId}`)
     let mergedAway: readonly string[] = []
@@ -229,12 +262,9 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
       for (const each of replaced) owed.delete(each)
       owed.add(note)
     } else if (act === 'reset') {
-      await peer.batch(batch => {
-        batch.delete(from, id)
-        batch.put(from, id, { tag, note, hours: 1 })
-      })
+      for (const each of await resetEntry(peer, from, [`u:${list}`, id], { tag, note, hours: 1 }))
+        owed.delete(each)
       reset.add(tag)
-      for (const each of notes) owed.delete(each)
       owed.add(note)
     } else {
       await from.delete(id)
