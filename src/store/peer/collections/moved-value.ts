@@ -20,7 +20,9 @@ import { areReplicas, converted, haveSameContent, movedStore } from '../../crdt/
 import { collectionOf } from '../../crdt/moves.ts'
 import { mergeWithOriginals } from '../../crdt/originals.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
-import { validated } from '../../crdt/schema.ts'
+import { shownIssues, validated } from '../../crdt/schema.ts'
+import { isSameData } from '../../support/same-data.ts'
+import { ownBytes } from '../../support/text.ts'
 import type { MoveRoute } from '../../sync/requests/departures.ts'
 import { mustKeepSources } from '../../crdt/upgrade-sources.ts'
 import type { Collections, EntryWriting } from './collection.ts'
@@ -88,16 +90,31 @@ export function arrivalFormat(
   expiresAtMs: number
 ): Format<unknown> {
   const { store } = departure
-  const inner = store === undefined ? ofCodec(to) : ofDataType(store, departure, to)
+  const inner = store === undefined ? ofCodec(departure, to) : ofDataType(store, departure, to)
   // An `expiresAtMs` of 0 means no expiry.
   return collections.formats(to.list, to.options, () => inner)(to.id, expiresAtMs || Infinity)
 }
 
+/**
+ * True if an entry may take the schema issues of its `value` along, because the move adds none: it
+ * stays in its collection, or both schemas find the same. Schemas cannot be compared themselves,
+ * since an app may build one anew at each `collection()`.
+ */
+function keepsIssues(from: Place, to: Place, value: unknown): boolean {
+  const issuesAt = ({ options }: Place) => shownIssues((options as TypeOptions).schema, value)
+  return collectionOf(from) === collectionOf(to) || isSameData(issuesAt(from), issuesAt(to))
+}
+
 /** A codec's value has no history. It may take the place of the same bytes, which loses nothing. */
-function ofCodec({ options }: Place): Format<unknown> {
-  const format = codecFormat(options as CodecCollectionOptions<unknown>)
-  const write: Format<unknown>['write'] = (occupants, value, writer) => {
-    const bytes = format.write([], value, writer)
+function ofCodec({ from, siblings }: Departure, to: Place): Format<unknown> {
+  const options = to.options as CodecCollectionOptions<unknown>
+  const format = codecFormat(options)
+  const before = (): unknown => {
+    const { value } = from.formats(from.id).read(siblings)
+    return keepsIssues(from, to, value) ? value : undefined
+  }
+  const write: Format<unknown>['write'] = (occupants, value) => {
+    const bytes = ownBytes(plain(options.codec).encode(validated(options.schema, value, before)))
     const occupant = format.merge(occupants)
     if (occupant !== undefined && !equalBytes(occupant, bytes)) throw occupied()
     return bytes
@@ -133,10 +150,11 @@ function ofDataType(
       originOf(source, paths.from) === originOf(other, paths.to) && areOneEntry([source, other])
     if (occupant !== undefined && !areReplicas(source, occupant, route) && !isOtherCopy(occupant))
       throw occupied()
-    const { of, schema, version = 1 } = from.options as TypeOptions
-    // An entry that breaks its schema already may move within that schema.
-    const before = (): unknown =>
-      schema === options.schema ? plain(of).read(source.root) : undefined
+    const { of, version = 1 } = from.options as TypeOptions
+    const before = (): unknown => {
+      const old = plain(of).read(source.root)
+      return keepsIssues(from, to, old) ? old : undefined
+    }
     const value = jsonCopy(validated(options.schema, given, before, plain(options.of)))
     if (of === options.of) mustKeepSources(plain(of), source, version, value)
     const base = storeFor(

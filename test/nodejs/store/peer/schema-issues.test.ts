@@ -1,7 +1,14 @@
 /** A schema hides no entry, and refuses only a write that adds a fault. */
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { json, moveEntry, number, record, text } from '../../../../src/entry/public.ts'
+import {
+  json,
+  moveEntry,
+  number,
+  record,
+  text,
+  type Collection
+} from '../../../../src/entry/public.ts'
 import { testCluster } from '../../../../src/entry/testing.ts'
 import { editApart } from '../../../setup/conflicts.ts'
 import { until } from '../../../setup/until.ts'
@@ -61,6 +68,29 @@ test('an old fault survives a put, a batch, an undo and a move, and no new entry
   await moveEntry(meetings, '1', { newId: '2' })
   expect((await meetings.entries()).entries).toEqual([{ id: '2', value: old, issues: tooLong }])
   await expect(meetings.put('3', old)).rejects.toMatchObject(refused('$.title'))
+})
+
+test.each([
+  ['a data type', { of }],
+  ['a codec', { codec: json<typeof old>(), merge: 'last-write-wins' }]
+] as const)('with %s, a move takes an old fault along, and adds none', async (_, kind) => {
+  const { peer } = await start()
+  // Each call has a schema object of its own, as in an app that opens a collection in a function.
+  const open = (name: string, titleMax: number) =>
+    peer.collection(name, {
+      ...kind,
+      schema: z.object({ title: z.string().max(titleMax), end: z.number().max(24) })
+    } as never) as Collection<typeof old>
+  await open('notes', 99).update('1', () => old)
+  const toStricter = moveEntry(open('notes', 99), '1', { to: open('archive', 9) })
+  await expect(toStricter).rejects.toMatchObject(refused('$.title'))
+  const change = (was: typeof old) => ({ ...was, end: 25 })
+  const changed = moveEntry(open('notes', 9), '1', { newId: '2', change })
+  await expect(changed).rejects.toMatchObject(refused('$.end'))
+  await moveEntry(open('notes', 9), '1', { to: open('notes', 9).in('done') })
+  await moveEntry(open('notes', 9).in('done'), '1', { to: open('archive', 9) })
+  const moved = await open('archive', 9).get('1')
+  expect(moved).toMatchObject({ value: old, issues: [{ path: ['title'] }] })
 })
 
 test('a refinement that throws hides no entry', async () => {
