@@ -178,13 +178,21 @@ export class EntryLocks implements KeyLocks {
   }
 
   async #follow(): Promise<void> {
+    const peer = this.#peer
     try {
-      for await (const { changes, isCurrent } of locksIn(this.#peer).changes()) {
-        for (const { id, value } of changes)
+      const locks = locksIn(peer)
+      for await (const { changes, isCurrent } of peer.changes(locks.list)) {
+        for (const { itemText: id = '', siblings } of changes) {
+          const { value, error } = locks.decode(id, siblings)
+          // A lock that cannot be read is not taken for a deleted one.
+          if (value === undefined && error !== undefined) continue
           if (value === undefined) this.#locks.delete(id)
           else if (id !== purgeId) this.#locks.set(id, value)
-          // The first pages repeat an old order, which must not cost each start a compaction.
-          else if (this.#isLoaded) void this.#purge.run()
+          // The first pages repeat an old order, which must not cost each start a compaction. This
+          // server's own order needs none either, because `purgeDisks` runs and awaits that one.
+          else if (this.#isLoaded && siblings.some(each => each.writerReplica !== peer.replicaId))
+            void this.#purge.run()
+        }
         if (isCurrent) this.#markLoaded()
       }
     } catch {

@@ -2,15 +2,17 @@
 import { randomBytes } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Doc } from 'yjs'
+import { EntryLocks } from '../../../../src/app/erasure/entry-locks.ts'
 import { logOf } from '../../../../src/dynamo/core/document-log.ts'
 import { openFiles } from '../../../../src/entry/nodejs-files.ts'
 import { flag, moveEntry, record, register, text } from '../../../../src/entry/public.ts'
 import { eraseEntry, type Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
-import { testApp } from '../../../../src/entry/testing.ts'
+import { testApp, testCluster } from '../../../../src/entry/testing.ts'
 import { syncDoc } from '../../../../src/entry/yjs.ts'
+import { hooksOf, type EngineView } from '../../../../src/store/extension/hooks.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { editApart } from '../../../setup/conflicts.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
@@ -182,4 +184,25 @@ test("the store's files no longer have its bytes", async () => {
   expect(await isOnDisk()).toBe(true)
   await eraseEntry(mesh.peer, customers, '1')
   expect(await isOnDisk()).toBe(false)
+})
+
+test('an erasure compacts its server once, so a stop right after it warns of nothing', async () => {
+  const { mesh, warnings } = await backEnd({ model } as never)
+  const { plain } = firmOf(mesh.peer)
+  const compact = vi.spyOn(hooksOf(mesh.peer).engine as EngineView, 'compact')
+  await plain.put('1', cara)
+  await eraseEntry(mesh.peer, plain, '1')
+  await mesh.stop()
+  expect(warnings.filter(text => text.includes('Erased data'))).toEqual([])
+  expect(compact).toHaveBeenCalledOnce()
+})
+
+test("a server compacts at another peer's order", async () => {
+  const { server, device, stop } = await testCluster()
+  onTestFinished(stop)
+  await EntryLocks.of(server).loaded
+  const compact = vi.spyOn(hooksOf(server).engine as EngineView, 'compact')
+  await EntryLocks.of(await device()).purgeDisks()
+  await until(() => compact.mock.calls.length > 0)
+  expect(compact).toHaveBeenCalledOnce()
 })
