@@ -47,6 +47,8 @@ export interface EntryUndo extends Partial<Omit<KeyUndo, 'noteRead' | 'notePut'>
   noteDelete(store: DotStore, bytes: number, expiresAtMs: number): void
   /** The expiry of the entry that this page has just deleted, if it had this value. 0 is none. */
   expiryOf(value: unknown): number | undefined
+  /** The deleted entry, if it had just this expiry, and `writer` makes the first edit since. */
+  deletedWith(expiresAtMs: number, writer: Writer): DotStore | undefined
   /** The entry as this page has last deleted it. */
   deleted(): DotStore | undefined
   /** One batch deletes the entry and writes it anew. That is a reset (`reset.ts`), and no undo. */
@@ -153,6 +155,8 @@ export class DeletedEntries {
         const isPutBack = deleted && isSameJson(type.read(deleted.store.root), value)
         return isPutBack ? deleted.expiresAtMs : undefined
       },
+      deletedWith: (expiresAtMs, writer) =>
+        justDeleted()?.expiresAtMs === expiresAtMs ? undoneBy(writer) : undefined,
       noteReset: () => {
         // If the reset finds no entry, it replaces none. The one that was here may have moved away.
         if (deleting === undefined) this.#forget(topOf(site).path)

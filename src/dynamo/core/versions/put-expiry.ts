@@ -37,7 +37,7 @@ import type { Seen, SupersededWrite } from './record.ts'
  * - `named`: a time, or `Infinity`.
  * - `kept`: nothing, in an update.
  * - `omitted`: nothing, in a collection's put. That is allowed only if the entry does not expire.
- * - `undo`: nothing, in a write that puts back a deleted entry which had no expiry.
+ * - `undo`: nothing new, in a write that puts back a deleted entry with the expiry that it had.
  * - `none`: nothing, in the put of a plain key, which then never expires.
  */
 export type ExpiryIntent = 'named' | 'kept' | 'omitted' | 'undo' | 'none'
@@ -109,10 +109,12 @@ function ownMarkers(
     markersIn(seenMarkers, originTag),
     read => (read.holder === noHolder || read.holder === unsentHolder) && !hasEnded(read)
   )
-  // An open cut does not say when the deleted value was to expire, so that counts as never.
+  // An open cut does not say when the deleted value was to expire. An undo has that very expiry,
+  // and for any other put it counts as never.
+  const deletedMs = intent === 'undo' ? atMs : markedMs()
   const isOfDeleted = (cut: ExpiryMarker): boolean =>
     cut.atMs === openCutMs && shown.every(({ origin }) => origin !== cut.origin)
-  const deleted = mapped(filtered(allCuts, isOfDeleted), cut => ({ ...cut, atMs: markedMs() }))
+  const deleted = mapped(filtered(allCuts, isOfDeleted), cut => ({ ...cut, atMs: deletedMs }))
   // Ben's undo continues the deleted value, so the expiry that Ada has given it meanwhile holds.
   const origins = intent === 'undo' && shown.length === 0 ? deleted : shown
   const markers = (origin: string | undefined, kept: readonly ExpiryMarker[]) => {

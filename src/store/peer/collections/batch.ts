@@ -81,6 +81,20 @@ function checkUndo(step: Step, named: number | undefined, undoneMs: number | und
   if (named === undefined && undoneMs === 0) step.expiryIntent = 'undo'
 }
 
+/** Lets a step that undoes a delete, and names the old expiry, keep one that a friend has set. */
+function keepExpiryInUndo(
+  step: Step,
+  edit: { siblings: Siblings; round: UpdateRound | undefined; value: unknown; writer: Writer }
+): void {
+  if (!step.expiresAtMs) return
+  const { siblings, round, value, writer } = edit
+  const expiryOver = step.format?.expiryAfterUndo?.(() => siblings, value, writer, step.expiresAtMs)
+  if (expiryOver === undefined) return
+  // `siblings` may be an outdated copy, which lacks the friend's edit.
+  step.expiresAtMs = expiryOver(round && hasValue(round.siblings) ? round.siblings : siblings)
+  step.expiryIntent = 'undo'
+}
+
 /** A key of a batch, and its steps in their order. */
 interface KeySteps {
   batchKey: BatchKey
@@ -95,8 +109,8 @@ interface BatchEntry {
   readonly format: Format<unknown>
   readonly encode: EntryWriting['encode']
   readonly recording: Recording | undefined
-  /** Encodes `value` as an edit of `siblings`. `isKept` says that they are a cached copy. */
-  readonly bytesOf: (siblings: Siblings, value: unknown, isKept?: boolean) => Uint8Array
+  /** Begins an edit of the entry. */
+  readonly newWriter: () => Writer
 }
 
 export interface BatchDependencies {
@@ -347,14 +361,14 @@ class CollectedBatch {
   ): void {
     const entry = kind === 'delete' ? entryKey(list, id) : listedKey(list, id)
     const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
-    const bytesOf: BatchEntry['bytesOf'] = (siblings, value, isKept) => {
+    const newWriter = (): Writer => {
       const writer = this.dependencies.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
-      return format.write(siblings, value, writer, isKept)
+      return writer
     }
     const recording = record?.(id as string, this.#outcome.promise)
     if (recording !== undefined) this.#recordings.push(recording)
-    const target = { key, list, id, format, encode, recording, bytesOf }
+    const target = { key, list, id, format, encode, recording, newWriter }
     switch (kind) {
       case 'put':
         return this.#addEntryPut(target, valueOrChange, options)
@@ -366,7 +380,7 @@ class CollectedBatch {
   }
 
   #addEntryPut(
-    { key, list, id, format, encode, recording, bytesOf }: BatchEntry,
+    { key, list, id, format, encode, recording, newWriter }: BatchEntry,
     value: unknown,
     options: unknown
   ): void {
@@ -382,10 +396,12 @@ class CollectedBatch {
     const finalBytes = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
     const valueAfter: Step['valueAfter'] = finalBytes
       ? constantStep(finalBytes, format.check, context === undefined)
-      : siblings => {
+      : (siblings, round) => {
           const given = jsonCodec.decode(bytes)
           checkUndo(step, expiresAtMs, format.expiryOfUndone?.(siblings, given))
-          return bytesOf(siblings, given)
+          const writer = newWriter()
+          keepExpiryInUndo(step, { siblings, round, value: given, writer })
+          return format.write(siblings, given, writer)
         }
     // A data type can store a value in fewer bytes than its JSON has, so only half of those count
     // here. `writeAt` counts the real bytes.
@@ -407,7 +423,7 @@ class CollectedBatch {
   }
 
   #addEntryUpdate(
-    { key, format, recording, bytesOf }: BatchEntry,
+    { key, format, recording, newWriter }: BatchEntry,
     change: unknown,
     options: unknown
   ): void {
@@ -420,7 +436,9 @@ class CollectedBatch {
       if (!hasValue(siblings))
         mustNameExpiry(expiresAtMs, round?.siblings ?? [], this.dependencies.editor.nowMs)
       checkUndo(step, expiresAtMs, format.expiryOfUndone?.(siblings, value))
-      const bytes = bytesOf(siblings, value, round?.isKept)
+      const writer = newWriter()
+      keepExpiryInUndo(step, { siblings, round, value, writer })
+      const bytes = format.write(siblings, value, writer, round?.isKept)
       // An update that leaves the owners' value as it is writes nothing. Such a write would bring
       // the entry back if someone else had deleted it concurrently.
       const isStored =
@@ -563,7 +581,7 @@ function withNamedExpiry(
     const unseen = round?.copy === undefined ? [] : unseenIn(round.siblings, round.copy)
     mustNameExpiry(expiresAtMs, [...covered, ...replaced], editor.nowMs)
     mustNameExpiry(expiresAtMs, unseen, editor.nowMs)
-    return valueAfter(siblings)
+    return valueAfter(siblings, round)
   }
 }
 

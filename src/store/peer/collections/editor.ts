@@ -103,7 +103,7 @@ export class Editor {
         return change.resolution ? { ...writer, resolution: change.resolution } : writer
       },
       sibling: (value, beside) => this.sibling(value, beside, request.expiresAtMs),
-      isExpired: () => this.#msUntil(request.expiresAtMs) <= 0
+      isPast: expiresAtMs => this.#msUntil(expiresAtMs) <= 0
     })
     // Ann adds a task by a put, and types its title while that put still waits for the owners. Her
     // update can build only on a final edit, so `finalizeNow` lets it make the put final at once.
@@ -117,7 +117,9 @@ export class Editor {
     // merge would take the two as concurrent, and "tea" could win although Ann put it first.
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
-      : shown && optimisticBytes && shownEdit(optimisticBytes, shown.siblings, request)
+      : shown &&
+        optimisticBytes &&
+        shownEdit(optimisticBytes, shown.siblings, write.shownExpiryMs ?? request.expiresAtMs)
     const waitPolicy = waitPolicyOf(change, basis, asShown)
     // With server-side rendering, the page arrives with entries that the web server has read. So
     // the screen can show siblings that the running peer has never received. The request must name
@@ -266,7 +268,9 @@ export class Editor {
     edit.onResult = () => {
       cancel?.()
       const siblings = edit.item?.siblings ?? []
-      const leftMs = this.#msUntil(request.expiresAtMs ?? keptExpiryMs(siblings))
+      // The edit's own sibling is the last. It has the named expiry, unless the edit is an undo.
+      const expiring = request.expiresAtMs === undefined ? siblings : siblings.slice(-1)
+      const leftMs = this.#msUntil(keptExpiryMs(expiring))
       if (hasValue(siblings) && leftMs <= callMsMax)
         cancel = this.#engineLink.clock.schedule(Math.max(leftMs, 0), hide)
     }
@@ -403,11 +407,7 @@ function waitPolicyOf(
   return isPut ? 'if-known' : 'always'
 }
 
-function shownEdit(
-  value: Uint8Array,
-  base: Siblings,
-  { expiresAtMs }: CheckedRequestOptions
-): ShownEdit {
+function shownEdit(value: Uint8Array, base: Siblings, expiresAtMs: number | undefined): ShownEdit {
   return {
     value,
     base: base.map(sibling => sibling.value),

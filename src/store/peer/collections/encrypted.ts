@@ -180,6 +180,10 @@ function encryptedFormat<Value>(
     store: siblings => format.store?.(siblings.map(decrypted)),
     noteDelete:
       format.noteDelete && (siblings => format.noteDelete?.(decryptEach(siblings).readable)),
+    expiryAfterUndo: (base, ...edit) => {
+      const expiryOver = format.expiryAfterUndo?.(() => base().map(decrypted), ...edit)
+      return expiryOver && (siblings => expiryOver(siblings.map(decrypted)))
+    },
     overwrites: (base, own, theirs) =>
       format.overwrites(base.map(decrypted), own.map(decrypted), theirs.map(decrypted)),
     merge: siblings => {

@@ -69,8 +69,8 @@ interface WriteDependencies<Value> {
   readonly shown: ShownEntry | undefined
   readonly newWriter: (name: string | undefined) => Writer
   readonly sibling: (value: Uint8Array, beside: Siblings) => OwnSibling
-  /** True once the expiry that the call names has passed. */
-  readonly isExpired: () => boolean
+  /** True once this expiry has passed. */
+  readonly isPast: (expiresAtMs: number | undefined) => boolean
 }
 
 /**
@@ -101,7 +101,9 @@ export class EntryWrite<Value> {
   #draftBase: Siblings | undefined
   /** True for a put that was applied to this device's cached copy (`put-on-copy.ts`). */
   #isOnCopy = false
-  /** Is set once the change has put back a deleted entry which had no expiry. */
+  /** Only for an undo that names the old expiry: gives the expiry to write over some siblings. */
+  #expiryAfterUndo: ((siblings: Siblings) => number) | undefined
+  /** Is set once the change has put back a deleted entry, and asks for no other expiry. */
   #expiryIntent: 'undo' | undefined
   /** Counts the rounds other than drafts. */
   #rounds = 0
@@ -115,6 +117,11 @@ export class EntryWrite<Value> {
   /** The siblings that the edit has been applied to. */
   get base(): Siblings {
     return this.#applied?.base ?? []
+  }
+
+  /** The expiry of the optimistic result, if that is final. 0 is none. */
+  get shownExpiryMs(): number | undefined {
+    return this.#applied && keptExpiryMs([this.#applied.own])
   }
 
   /** Returns the bytes that the screen shows within the call, if there are any. */
@@ -168,8 +175,11 @@ export class EntryWrite<Value> {
     const hasRunChange = this.#writer !== undefined
     if (name !== undefined && !hasRunChange && format.contains(siblings, name))
       return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
-    if (isDraft === true)
-      return { ...plan, value: this.#draftValue(round), expiryIntent: this.#expiryIntent }
+    if (isDraft === true) {
+      const value = this.#draftValue(round)
+      const expiresAtMs = this.#expiryAfterUndo?.(siblings) ?? plan.expiresAtMs
+      return { ...plan, value, expiresAtMs, expiryIntent: this.#expiryIntent }
+    }
     // After a concurrent write the result is among the siblings of the next round, so those are
     // only merged.
     if (this.#rounds++ > 0) return { ...plan, value: format.merge(siblings) }
@@ -217,9 +227,10 @@ export class EntryWrite<Value> {
     edit.setRequest(plan.requestId)
     if (applied === undefined) edits.show(edit)
     const expiresAtMs =
-      applied === undefined || this.#isOnCopy
+      this.#expiryAfterUndo?.(hasValue(others) ? others : result.base) ??
+      (applied === undefined || this.#isOnCopy
         ? plan.expiresAtMs
-        : this.#mergedExpiryMs(applied, others)
+        : this.#mergedExpiryMs(applied, others))
     // Ada has moved the entry, and Ben's change was applied to the value from before that move. His
     // write leaves her move's tombstone out of its context (`seen`), so the two stay siblings. By
     // that, readers can tell that his edit must be forwarded to the entry's new key.
@@ -305,7 +316,7 @@ export class EntryWrite<Value> {
   }
 
   #draftValue({ siblings, copy }: UpdateRound): Uint8Array | undefined {
-    const { edits, edit, shown, sibling, isExpired } = this.#dependencies
+    const { edits, edit, request, shown, sibling, isPast } = this.#dependencies
     if (this.#applied !== undefined) return this.#mergeWithUnseen(this.#applied, siblings)
     const hasCopy = copy !== undefined || hasValue(siblings)
     const onCopy = this.#rounds === 0 && hasCopy ? this.#putOnCopy(siblings) : undefined
@@ -316,7 +327,7 @@ export class EntryWrite<Value> {
     // shown instead: Ann adds a note in a form, and must see it in the list while the owners are
     // slow.
     const isUnshown = shown === undefined && this.#requestName === undefined && this.#rounds === 0
-    if (isUnshown && !isExpired()) {
+    if (isUnshown && !isPast(request.expiresAtMs)) {
       edit.setResult([sibling(value, siblings)], false)
       edits.show(edit)
     }
@@ -328,7 +339,7 @@ export class EntryWrite<Value> {
    * `base` is a cached copy. Those of `beside` that `base` lacks stay on the screen.
    */
   #apply(base: Siblings, isKept: boolean | undefined, beside: Siblings = []): AppliedChange {
-    const { edit, request, format, sibling, isExpired } = this.#dependencies
+    const { edit, request, format, sibling, isPast } = this.#dependencies
     const bytes = this.#runChange(base, isKept)
     // A data type returns the very bytes of a sibling if the change has changed nothing.
     const unchanged = format.statesChanges && base.find(({ value }) => value === bytes)
@@ -338,17 +349,24 @@ export class EntryWrite<Value> {
     const own = {
       ...sibling(bytes, base),
       // An expiry of 0 means never, which a sibling has as `undefined`.
-      expiresAt: (request.expiresAtMs ?? keptExpiryMs(base)) || undefined
+      expiresAt:
+        (this.#expiryAfterUndo?.(base) ?? request.expiresAtMs ?? keptExpiryMs(base)) || undefined
     }
-    edit.setResult(isExpired() ? [] : [...unseenIn(beside, base), own], true)
+    const isExpired = request.expiresAtMs !== undefined && isPast(own.expiresAt)
+    edit.setResult(isExpired ? [] : [...unseenIn(beside, base), own], true)
     return { base, own }
   }
 
   #runChange(siblings: Siblings, isKept?: boolean): Uint8Array {
-    const { format, change, newWriter } = this.#dependencies
+    const { format, change, request, newWriter } = this.#dependencies
     const value = change.valueAfter(siblings)
-    if (format.expiryOfUndone?.(siblings, value) === 0) this.#expiryIntent = 'undo'
+    const namesNoExpiry = request.omitsExpiry !== undefined || request.expiresAtMs === undefined
+    if (namesNoExpiry && format.expiryOfUndone?.(siblings, value) === 0) this.#expiryIntent = 'undo'
     this.#writer ??= newWriter(this.#requestName)
+    const namedMs = request.expiresAtMs
+    if (namedMs)
+      this.#expiryAfterUndo = format.expiryAfterUndo?.(() => siblings, value, this.#writer, namedMs)
+    if (this.#expiryAfterUndo !== undefined) this.#expiryIntent = 'undo'
     return format.write(siblings, value, this.#writer, isKept)
   }
 

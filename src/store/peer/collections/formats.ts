@@ -25,7 +25,7 @@ import type { DataType, HiddenValue } from '../../api/data-types.ts'
 import type { Remarks } from '../../api/remarks.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { withMissedMove } from '../../crdt/arrivals.ts'
-import { areOneEntry } from '../../crdt/common-history.ts'
+import { areOneEntry, shareHistory } from '../../crdt/common-history.ts'
 import { hasAttempt, writtenBy } from '../../crdt/attempts.ts'
 import { conflictsIn, endingsOf, mayHaveConflicts, type Ending } from '../../crdt/conflicts.ts'
 import type { EntryUndo } from '../../crdt/deleted-entries.ts'
@@ -102,6 +102,18 @@ export interface Format<Value> {
   readonly deleted?: () => Uint8Array | undefined
   /** If a put of `value` over `siblings` undoes a delete: the entry's expiry, or 0 for none. */
   readonly expiryOfUndone?: (siblings: Siblings, value: unknown) => number | undefined
+  /**
+   * An undo must name the expiry of the deleted entry, and by that asks for no change. If the edit
+   * of `base` to `value` with the expiry `namedMs` is such an undo, the returned function gives the
+   * expiry to write over some siblings, or 0 for none. `base` is lazy, to spare other edits its
+   * decryption.
+   */
+  readonly expiryAfterUndo?: (
+    base: () => Siblings,
+    value: unknown,
+    writer: Writer,
+    namedMs: number
+  ) => ((siblings: Siblings) => number) | undefined
   /** Called at the start of a put, with the caller's very object (`deleted-entries.ts`). */
   readonly notePut?: ((value: unknown) => void) | undefined
   /** Called if one batch deletes the entry and writes it again. That write is no undo. */
@@ -341,6 +353,23 @@ export function dataTypeFormat<Value>(
     },
     expiryOfUndone: (siblings, value) =>
       siblings.some(each => each.value !== undefined) ? undefined : undo?.expiryOf(value),
+    expiryAfterUndo: (base, value, writer, namedMs) => {
+      const old = undo?.deletedWith(namedMs, writer)
+      if (old === undefined) return undefined
+      // An update that undoes by `now ?? old` returns the revived value, if it finds one.
+      const isUndo =
+        isSameJson(of.read(old.root), value) ||
+        changesNoValue(merged(base()), value as Value, writer, [])
+      if (!isUndo) return undefined
+      return siblings => {
+        const current = merged(siblings)
+        if (current === undefined) return namedMs
+        // If Ben has revived the entry, his expiry stays. If he has made another entry under its id,
+        // the undo merges the two, and the longer life holds.
+        const keptMs = keptExpiryMs(siblings)
+        return keptMs === 0 || shareHistory(old, current) ? keptMs : Math.max(keptMs, namedMs)
+      }
+    },
     notePut: undo?.notePut,
     noteReset: undo && (() => undo.noteReset()),
     read: siblings =>

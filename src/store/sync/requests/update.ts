@@ -313,8 +313,7 @@ export class Updates {
   #seenBy(write: PlannedWrite, request: CheckedRequestOptions): Seen {
     const { seen, value, expiresAtMs, expiryIntent } = write
     if (value === undefined) return seen
-    const intent = expiryIntentOf(request, 'kept')
-    return seenForPut(this.#run, seen, expiresAtMs, (intent !== 'named' && expiryIntent) || intent)
+    return seenForPut(this.#run, seen, expiresAtMs, expiryIntent ?? expiryIntentOf(request, 'kept'))
   }
 
   /**

@@ -2,7 +2,14 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
-import { json, moveEntry, record, text, type Peer } from '../../../../src/entry/public.ts'
+import {
+  encrypted,
+  json,
+  moveEntry,
+  record,
+  text,
+  type Peer
+} from '../../../../src/entry/public.ts'
 import { sample } from '../../../setup/sample.ts'
 import { worldOf, type Topology } from './move-histories.ts'
 
@@ -378,4 +385,142 @@ test("Cleo's expiry ends a confirmation that a move with the same expiry has hid
   for (const device of [ben, cleo]) await setOnline(true, device)
   await runTo(second(230))
   expect([await shown('1'), await shown('2')]).toEqual([{}, {}])
+})
+
+describe.each(topologies)('in %s, Ada undoes a delete and names the old expiry', topology => {
+  type List = ReturnType<typeof records>
+  type Undo = (
+    peer: Peer,
+    list: List,
+    id: string,
+    old: { note: string },
+    options: Expiry
+  ) => Promise<unknown>
+  const undos: readonly Undo[] = [
+    (_, list, id, old, options) => list.put(id, old, options),
+    (_, list, id, old, options) => list.update(id, now => now ?? old, options),
+    (peer, list, id, old, options) => peer.batch(batch => batch.put(list, id, old, options)),
+    (peer, list, id, old, options) =>
+      peer.batch(batch => batch.update(list, id, now => now ?? old, options))
+  ]
+  const orders = [
+    'after reading his edit',
+    'after his edit, unread',
+    'offline after his edit',
+    'before his edit',
+    'offline before his edit'
+  ] as const
+  test.each(orders)("Ben's expiry stays if she undoes %s", async order => {
+    const { cluster, devices, setOnline, second, runTo } = await scene(topology)
+    const [ada, ben] = devices
+    const [soon, old, later] = [second(200), second(300), second(900)]
+    const secret = encrypted(record({ note: text() }), [
+      { id: 'key', key: new Uint8Array(32).fill(7) }
+    ])
+    // She watches only the first list, so her copies of the others are outdated.
+    const lists = [
+      records,
+      (peer: Peer) => records(peer).in('unwatched'),
+      (peer: Peer) => peer.collection('u', { of: secret }).in('secrets')
+    ]
+    const cases = lists.flatMap(of =>
+      undos.flatMap((undo, at) =>
+        [later, Infinity, soon, undefined].map(byBen => ({
+          id: `${at} ${byBen}`,
+          of,
+          undo,
+          byBen
+        }))
+      )
+    )
+    await cluster.ask(ada, async peer => {
+      for (const { of, id } of cases) await of(peer).put(id, { note: 'milk' }, { expiresAt: old })
+    })
+    const read = (device: PeerId) =>
+      cluster.ask(device, peer => Promise.all(cases.map(({ of, id }) => of(peer).get(id))))
+    await cluster.run(2000)
+    await read(ben)
+    const deleted = await read(ada)
+    await setOnline(false, ben)
+    for (const { of, id, byBen: expiresAt } of cases) {
+      await cluster.ask(ben, peer => of(peer).update(id, () => ({ note: 'soy' }), { expiresAt }))
+      await cluster.ask(ada, peer => of(peer).delete(id))
+    }
+    if (order.startsWith('offline')) await setOnline(false, ada)
+    if (order.includes('after')) await setOnline(true, ben)
+    if (order === 'after reading his edit') await read(ada)
+    for (const [at, { of, id, undo }] of cases.entries()) {
+      const { value = { note: '' }, expiresAt } = deleted[at] ?? {}
+      await cluster.ask(ada, peer => undo(peer, of(peer), id, value, { expiresAt }))
+    }
+    await setOnline(true, ada, ben)
+    const expectAll = async (nowMs: number): Promise<void> => {
+      for (const device of devices)
+        expect((await read(device)).map(each => [each.value?.note, each.expiresAt])).toEqual(
+          cases.map(({ byBen = old }) =>
+            byBen < nowMs ? [undefined, undefined] : ['soy', byBen < Infinity ? byBen : undefined]
+          )
+        )
+    }
+    await expectAll(0)
+    await runTo(second(310))
+    await expectAll(second(310))
+  })
+})
+
+describe('Ben prolongs and revives an entry that Ada has deleted', () => {
+  async function story(oldSecond: number) {
+    const played = await scene('clients')
+    const { cluster, devices, write, setOnline, second } = played
+    const [ada, ben] = devices
+    const expiresAt = second(oldSecond)
+    await write(ada, 'milk', expiresAt)
+    await cluster.run(2000)
+    const { value = { note: '' } } = await cluster.ask(ada, peer => records(peer).get('door'))
+    await setOnline(false, ben)
+    await write(ben, 'soy', second(900))
+    await cluster.ask(ada, peer => deletes.records(peer, 'door'))
+    await setOnline(true, ben)
+    const put = (named = expiresAt) =>
+      cluster.ask(ada, peer => records(peer).put('door', value, { expiresAt: named }))
+    return { ...played, put }
+  }
+
+  test('an undo after the old time leaves it alone', async () => {
+    const { put, shown, second, runTo } = await story(40)
+    await runTo(second(45))
+    await put()
+    await runTo(second(50))
+    expect(await shown('door')).toEqual({ note: 'soy', expiresAt: second(900) })
+  })
+
+  test('an undo that names another expiry sets it', async () => {
+    const { cluster, put, shown, second } = await story(300)
+    await put(second(400))
+    await cluster.run(2000)
+    expect(await shown('door')).toEqual({ note: 'soy', expiresAt: second(400) })
+  })
+
+  test('a put after the undo sets the old expiry', async () => {
+    const { cluster, put, shown, second } = await story(300)
+    await put()
+    await put()
+    await cluster.run(2000)
+    expect(await shown('door')).toEqual({ note: 'milk', expiresAt: second(300) })
+  })
+})
+
+test("Ada's undo does not take the shorter expiry of another entry under the same id", async () => {
+  const { cluster, devices, write, shown, second } = await scene('clients')
+  const [ada, ben] = devices
+  const expiresAt = second(900)
+  await write(ada, 'milk', expiresAt)
+  const { value = { note: '' } } = await cluster.ask(ada, peer => records(peer).get('door'))
+  await cluster.ask(ada, peer => deletes.records(peer, 'door'))
+  await cluster.run(2000)
+  await write(ben, 'tea', second(200))
+  await cluster.run(2000)
+  await cluster.ask(ada, peer => records(peer).put('door', value, { expiresAt }))
+  await cluster.run(2000)
+  expect(await shown('door')).toMatchObject({ expiresAt })
 })
