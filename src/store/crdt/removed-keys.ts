@@ -6,24 +6,35 @@
  *
  * Ben's edit may revive the key before her put. The same two facts as for a whole entry then prove
  * an undo. Without either, the put may be an edit, and both his values and hers are kept.
+ *
+ * A key that holds a single register is special. Ada removes her vote, and later votes the same
+ * again. That is a new choice, with a new time. So only a put of the very object that she has read
+ * before the removal undoes such a key.
  */
 import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Edit } from '../api/data-types.ts'
 import { valueAt, withValueAt } from '../support/value-path.ts'
-import type { Writer } from './actors.ts'
+import { hasSeen, type Writer } from './actors.ts'
 import { withBoth } from './both-values.ts'
 import {
   childOf,
   emptyNode,
+  hasDot,
   isEntry,
+  isRemovable,
   isSameJson,
+  latest,
+  leafOf,
   REGISTER_NODE,
+  REMOVALS_NODE,
+  TIME,
   withChildren,
   withEachChild,
   type DotStore
 } from './dot-store.ts'
 import { isFieldOrKey, isRecent, type EntryContext } from './moves.ts'
-import { shareRun } from './stamps.ts'
+import { removalsOf } from './removals.ts'
+import { isStamped, liveValues, shareRun } from './stamps.ts'
 import { bytesOf, registerOf } from './unknown-fields.ts'
 import { bylinesOf, withWriters } from './writers.ts'
 
@@ -46,7 +57,7 @@ export interface KeyUndo {
   withKeysRestored(before: DotStore, after: DotStore, writer: Writer, edit: Edit): DotStore
 }
 
-/** A record or a map within an entry. */
+/** A record, a map or the value of a map's key, within an entry. */
 interface Part {
   /** Its path in the app's value. */
   readonly path: Path
@@ -97,6 +108,8 @@ export class RemovedKeys {
         .filter(each => each.version === version && (each.nextEdit ?? number) === number)
         .reverse()
     }
+    const putsOldObject = (removed: Removed, { isPut }: Writer): boolean =>
+      isPut && deletesBeforeRead <= removed.number
     return {
       noteRead: value => {
         for (const removed of ofEntry()) {
@@ -114,12 +127,14 @@ export class RemovedKeys {
           const { path, names, type, node } = removed
           if (!isSameJson(valueAt(value, path), type.read(node))) return spared
           const revived = names.reduce(childOf, current.root)
-          // A key that a friend has made anew has another history, and the put replaces it.
-          if (!hasCommonRun(node, revived)) return spared
+          if (revived === emptyNode) return spared
           removed.nextEdit = writer.number
           const theirs = type.read(revived)
-          const mayBeEdit = removed.isReadAgain === true && deletesBeforeRead > removed.number
-          const kept = mayBeEdit ? withBoth(type, theirs, type.read(node)) : theirs
+          const mayBeEdit =
+            (removed.isReadAgain === true || isRegister(type)) && !putsOldObject(removed, writer)
+          // A key that Ben has made anew has another history, so Ada's value comes back beside his.
+          const isUndone = !mayBeEdit && hasCommonWrite(node, revived)
+          const kept = isUndone ? theirs : withBoth(type, theirs, type.read(node))
           return withValueAt(spared, path, kept)
         }, value),
       overwrittenKeys: (current, value, writer) =>
@@ -129,12 +144,12 @@ export class RemovedKeys {
       withKeysRestored: (before, after, writer, edit) => {
         const removals = undoable(before, writer)
         const bylines: string[] = []
-        // This visits only the records and maps that the edit has changed.
+        // This visits only the records, maps and keys that the edit has changed.
         const visit = ({ type, path, names }: Part, old: DotNode, node: DotNode): DotNode => {
-          // As for a whole entry, writing a single register again is a new choice, and no undo.
           const partAt = (name: string): Part | undefined => {
             const inner = type.typeAt?.(name)
-            if (inner?.typeOf === undefined) return undefined
+            if (inner === undefined || (inner.typeOf === undefined && !isEntry(name)))
+              return undefined
             const key = type.fieldAt?.(name) ?? name.slice(1)
             return { type: inner, path: [...path, key], names: [...names, name] }
           }
@@ -155,6 +170,8 @@ export class RemovedKeys {
             if (was !== emptyNode || removed === undefined) return visit(part, was, child)
             if (!isSameJson(part.type.read(child), part.type.read(removed.node))) return child
             bylines.push(...removed.bylines)
+            if (isRegister(part.type) && !putsOldObject(removed, writer))
+              return withOldConflicts(child, removed.node)
             return withOldRegisters(child, removed.node, { ...edit, registerActor: undefined })
           })
         }
@@ -195,13 +212,36 @@ export class RemovedKeys {
   }
 }
 
-/** True if a register below both nodes goes back to one write (`stamps.ts`). */
-function hasCommonRun(one: DotNode, other: DotNode): boolean {
-  return [...one.children].some(([name, child]) =>
-    name === REGISTER_NODE
-      ? shareRun(child.values, childOf(other, name).values)
-      : hasCommonRun(child, childOf(other, name))
-  )
+const isRegister = (type: DataType<unknown>): boolean =>
+  !type.needsDots && type.typeOf === undefined
+
+/**
+ * True if `other` goes back to a write below `one`: to the value of a register (`stamps.ts`), or to
+ * an element or a key that it still has or has `removed` (`removals.ts`). Counts prove nothing,
+ * because a key that is made anew carries the old ones to cancel them (`known-counts.ts`).
+ */
+function hasCommonWrite(
+  one: DotNode,
+  other: DotNode,
+  removed = removalsOf(childOf(other, REMOVALS_NODE))
+): boolean {
+  return [...one.children].some(([name, child]) => {
+    const theirs = childOf(other, name)
+    if (name === REGISTER_NODE) return shareRun(child.values, theirs.values)
+    const isKnown =
+      isRemovable(name) && child.values.some(dot => hasDot(theirs, dot) || hasSeen(removed, dot))
+    return isKnown || hasCommonWrite(child, theirs, removed)
+  })
+}
+
+/** A key whose register is written anew, with the conflicts that nobody had resolved in `old`. */
+function withOldConflicts(key: DotNode, old: DotNode): DotNode {
+  const { values } = childOf(key, REGISTER_NODE)
+  const timeMs = latest(values)?.[TIME] ?? 0
+  const [, ...losers] = liveValues(childOf(old, REGISTER_NODE).values)
+  // A later value would be shown in place of the one that was written.
+  const earlier = losers.filter(each => isStamped(each) && each[TIME] < timeMs)
+  return withChildren(key, [[REGISTER_NODE, leafOf(...values, ...earlier)]])
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   record,
   set,
   text,
+  type DataType,
   type Item,
   type Peer,
   type ValueOf
@@ -191,6 +192,77 @@ async function apart() {
   devices.part()
   return devices
 }
+
+describe('the undo of a removed key', () => {
+  async function apartWith(type: DataType<unknown>, first: unknown) {
+    const { at, meet, part } = await onRing()
+    const maps = (peer: Peer) => peer.collection('costs', { of: map(type) })
+    const get = (who: number) => at(who, peer => maps(peer).get('1'))
+    const put = (who: number, value: Record<string, unknown>) =>
+      at(who, peer => maps(peer).put('1', value))
+    const update = (who: number, value: Record<string, unknown>) =>
+      at(who, peer => maps(peer).update('1', () => value))
+    /** The key's value and its conflicts, once all have met. */
+    const outcome = async () => {
+      await meet()
+      const { value, conflicts = {} } = await get(ben)
+      return [value?.['k'], ...Object.values(conflicts).flatMap(all => all?.map(one => one.value))]
+    }
+    await put(ada, { k: first })
+    await meet()
+    part()
+    const { value: old = expect.unreachable() } = await get(ada)
+    return { get, put, update, meet, outcome, old }
+  }
+
+  test.each<[string, DataType<unknown>, unknown, unknown]>([
+    ['a text', text(), 'Milk', 'Soy'],
+    ['a multi-value', multiValue(text()), { value: 'Milk' }, { value: 'Soy' }],
+    ['a counter', counter(), 3, 4],
+    ['a set that grows', set(), ['a'], ['a', 'b']],
+    ['a set that is replaced', set(), ['a'], ['b']],
+    ['a record without a register', record({ n: counter() }), { n: 3 }, { n: 4 }]
+  ])('leaves alone what Ben has revived: %s', async (_title, type, first, his) => {
+    const { get, put, update, meet, outcome, old } = await apartWith(type, first)
+    await update(ben, { k: his })
+    await update(ada, {})
+    await meet()
+    await get(ada)
+    await put(ada, old)
+    expect(await outcome()).toEqual([his])
+  })
+
+  test.each([
+    ['the object that she has read', ['Soy']],
+    ['a text that she may have chosen again', ['Milk', 'Soy']]
+  ])("keeps Ben's offline edit if Ada puts %s", async (how, expected) => {
+    const { put, update, outcome, old } = await apartWith(text(), 'Milk')
+    await update(ben, { k: 'Soy' })
+    await update(ada, {})
+    await put(ada, how.includes('object') ? old : { ...old })
+    expect(await outcome()).toEqual(expected)
+  })
+
+  test.each(['put', 'update'] as const)('keeps its conflict, by %s', async call => {
+    const devices = await apartWith(text(), 'Milk')
+    await devices.update(ada, { k: 'Oat' })
+    await devices.update(ben, { k: 'Soy' })
+    await devices.meet()
+    const { value = expect.unreachable() } = await devices.get(ada)
+    await devices.update(ada, {})
+    await devices[call](ada, value)
+    expect(await devices.outcome()).toEqual(['Soy', 'Oat'])
+  })
+
+  test('counts once if two put it back', async () => {
+    const { get, put, update, outcome } = await apartWith(counter(), 3)
+    for (const each of [ada, ben]) {
+      await update(each, {})
+      await put(each, { ...(await get(each)).value, k: 3 })
+    }
+    expect(await outcome()).toEqual([3])
+  })
+})
 
 describe('a reset', () => {
   const fry = { name: 'Fry', isDone: false, minutes: 0, tools: [] }
