@@ -29,6 +29,15 @@ export function cancelling([actor, counter, time, amount]: Dotted): Dotted {
 }
 
 /**
+ * Like {@link cancelling}, for a count that is exchanged for others of the same total. Ada exchanges
+ * her 3 for a moved 3, while Ben removes her 3 and counts 3 anew. Under one name their two inverses
+ * would merge into one, and leave 6. Under a name of its own, her exchange adds nothing to any total.
+ */
+export function exchanging([actor, ...rest]: Dotted): Dotted {
+  return cancelling([derived(actor, 0x555555), ...rest])
+}
+
+/**
  * Renames the actors of the counts that move from the counter `from` to the counter `to`. An actor
  * has only one count in a counter. If Ada's actor also counted in `to`, that count and her moved
  * one would replace each other. Moving the counts back restores the original names.

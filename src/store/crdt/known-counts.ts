@@ -21,7 +21,7 @@ import {
 } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import { hasSeen, type Writer } from './actors.ts'
-import { cancelling, moved, withActorsListed } from './carried-counts.ts'
+import { cancelling, exchanging, moved, withActorsListed } from './carried-counts.ts'
 import {
   ACTOR,
   childOf,
@@ -324,8 +324,10 @@ export class KnownCounts {
  * count by the deleted ones.
  */
 function moveAmendment({ own, place }: NewCounter, source: KnownCounter): Amendment {
-  const counts = [cancelling(own), ...moved(source.counts, source.place.home, place.home)]
-  const actors = new Set(counts.map(([actor]) => actor))
+  const taken = moved(source.counts, source.place.home, place.home)
+  const actors = new Set(taken.map(([actor]) => actor))
+  // The source may bring the inverse of the put's count along, which must not be taken out twice.
+  const counts = actors.has(cancelling(own)[ACTOR]) ? taken : [exchanging(own), ...taken]
   return {
     place,
     change: (node, _edit, carried) => {
@@ -335,7 +337,8 @@ function moveAmendment({ own, place }: NewCounter, source: KnownCounter): Amendm
         has(cancelling(count)) && !actors.has(cancelling(count)[ACTOR])
       // The amendment is dropped if the put's count no longer counts, or if the counter has
       // cancelled a count of the source.
-      if (!has(own) || has(cancelling(own)) || counts.slice(1).some(isCancelled)) return undefined
+      const isCounting = has(own) && !has(cancelling(own)) && !has(exchanging(own))
+      if (!isCounting || taken.some(isCancelled)) return undefined
       for (const count of counts) carried.push(count)
       return withChildren(node, [[COUNTER_NODE, leafOf(...lastCounts([...values, ...counts]))]])
     }

@@ -262,6 +262,20 @@ describe('the undo of a removed key', () => {
     }
     expect(await outcome()).toEqual([3])
   })
+
+  // Ada's page takes her put of entry 1 and her removal from entry 0 for a move of the key.
+  test('counts once while Ada removes an equal key from another entry', async () => {
+    const { at, meet, part } = await onRing()
+    const polls = (peer: Peer) => peer.collection('costs', { of: map(counter()) })
+    for (const id of ['0', '1']) await at(ada, peer => polls(peer).put(id, { soup: 3 }))
+    await meet()
+    part()
+    await at(ben, peer => polls(peer).update('1', () => ({})))
+    await at(ben, peer => polls(peer).update('1', () => ({ soup: 3 })))
+    await at(ada, peer => polls(peer).update('0', () => ({})))
+    await meet()
+    expect((await at(ben, peer => polls(peer).get('1'))).value).toEqual({ soup: 3 })
+  })
 })
 
 describe('a reset', () => {
