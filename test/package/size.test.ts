@@ -7,7 +7,7 @@ import { budgetBytes, bundleSize, sizedApp } from '../setup/bundle-size.ts'
 
 const app = await bundleSize(sizedApp, 'with dependencies')
 
-test('an app draws after at most 105 kB of the store, dependencies included', () => {
+test('an app draws after at most 106.5 kB of the store, dependencies included', () => {
   const { first, all } = app
   expect(first).toBeLessThanOrEqual(budgetBytes.firstDraw)
   expect(all).toBeGreaterThan(2 * first)

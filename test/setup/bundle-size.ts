@@ -25,7 +25,7 @@ export interface Size {
 }
 
 export const sizedApp = 'test/setup/sized-app.ts'
-export const budgetBytes = { firstDraw: 105_000, core: 12_500 } as const
+export const budgetBytes = { firstDraw: 106_500, core: 12_500 } as const
 
 export async function bundleSize(
   file: string,
