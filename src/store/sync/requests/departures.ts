@@ -205,13 +205,14 @@ const writesBesideTombstoneMax = 32
  *
  * Ada moves a note while Ben edits it offline, and he goes on typing when he is back online.
  * Readers must still learn of the move, to take his text to the new place. A data type records that
- * in its value, but a codec's value has no room for it, so the tombstone has to stay.
+ * in its value, but a codec's value has no room for it, so the tombstone has to stay. If Cem has
+ * moved the note too, both stay: a write that has superseded either would look like a new entry.
  */
 export function withoutMissedMove(record: WholeRecord): WholeRecord {
   const { context, siblings } = record
   if (siblings.length < 2) return record
   const missed = siblings
-    .flatMap(each => codecMoveMissedBy(each, siblings) ?? [])
+    .filter(each => siblings.some(edit => codecMoveMissedBy(edit, [each]) !== undefined))
     .filter(({ dot }) => counterOf(context, dot.actor) - dot.counter < writesBesideTombstoneMax)
   // A retried tombstone may be stored under two dots.
   const kept = siblings.filter(each => missed.some(({ request }) => request === each.request))

@@ -279,6 +279,39 @@ describe.each(['last-write-wins', joined] as const)('under access rules (%#)', m
   })
 })
 
+test.each(['edits', 'moves'])('a late edit beside two moves follows if Ben %s it', async act => {
+  const { cluster, devices } = await worldOf('a group')
+  const [ada, ben, cem] = devices
+  const notes = (peer: Peer, list: List) =>
+    peer.collection('u', { codec: json<string>(), merge: joined }).in(list)
+  const look = async (peer: Peer) => {
+    const pages = await Promise.all(lists.map(list => notes(peer, list).entries()))
+    return pages.flatMap(({ entries }) => entries.map(({ value }) => value))
+  }
+  const move = (to: List, newId?: string) => (peer: Peer) =>
+    moveEntry(notes(peer, 'new'), '7', { to: notes(peer, to), newId })
+  const write = (note: string) => (peer: Peer) => notes(peer, 'new').update('7', () => note)
+  await cluster.ask(ada, write('Dinner'))
+  await cluster.run(20_000)
+  for (const each of devices) cluster.network.isolate(each)
+  await cluster.run(30_000)
+  await cluster.ask(ada, move('March'))
+  await cluster.ask(cem, move('paid'))
+  await cluster.ask(ben, write('Lunch'))
+  // No page has the collection open when the writes meet, so nobody repairs before Ben acts.
+  for (const each of devices) await cluster.restart(each)
+  cluster.heal()
+  await cluster.run(60_000)
+  await cluster.ask<unknown>(ben, act === 'edits' ? write('Supper') : move('new', '8'))
+  for (const each of devices) {
+    await cluster.ask(each, look)
+    await cluster.run(30_000)
+  }
+  expect(await cluster.ask(ada, look)).toEqual([
+    expect.stringContaining(act === 'edits' ? 'Supper' : 'Lunch')
+  ])
+})
+
 test('a repair spares a write that two peers have stored, each under its own dot', async () => {
   const { cluster, devices } = await worldOf('a group')
   const [ada, ben, cem] = devices
