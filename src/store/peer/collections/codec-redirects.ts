@@ -19,7 +19,7 @@ import type { BatchDependencies } from './batch.ts'
 import type { CodecSite, Copy } from './codec-entries.ts'
 import { CodecRepairs, latestFirst, removalOf, valueOf } from './codec-repairs.ts'
 import { arrived, cannotFollow, resend, type Redirect, type Redirects } from './redirects.ts'
-import { codecMovesTo, RepairRights } from './repair-rights.ts'
+import { codecMovesTo, movesFrom, RepairRights } from './repair-rights.ts'
 import { storedAs, unlessRefused, type Repair } from './repair.ts'
 
 export class CodecRedirects implements Redirects<CodecSite> {
@@ -93,7 +93,7 @@ export class CodecRedirects implements Redirects<CodecSite> {
     const own = this.#ownCopy(source, id)
     const edits = missedValues(source, write, copies)
     const rivals = copies.filter(each => !isAt(source, each) && each.site !== own?.site)
-    // A third mover's copy does not count, since no stored tombstone leads to it.
+    // A third mover's copy counts only if the writer of a stored move has written its key too.
     const rival = rivals.find(each => this.#mayFollow(source, sibling, each))
     const other = rival ?? edits
     if (own === undefined || other === undefined) {
@@ -124,13 +124,31 @@ export class CodecRedirects implements Redirects<CodecSite> {
     const isLateEdit = site.moved.some(({ sibling }) => sibling.isMove)
     return unlessRefused(() => {
       const removal = removalOf(site, [...values, ...alsoDeleted], target)
-      const [put, further] = latestFirst(values).flatMap(
-        sibling => this.#repairs.carry({ site, sibling, isLateEdit }, home) ?? []
-      )
+      const mayGiveWay = this.#isOfUnfinishedMove(target)
+      const [put, further] = latestFirst(values).flatMap(sibling => {
+        const stray = { site, sibling, isLateEdit }
+        const write = this.#repairs.carry(stray, home)
+        return write ?? (mayGiveWay ? this.#repairs.renewal(stray, home) : undefined) ?? []
+      })
       if (!site.mayWrite || (put && !home.site.mayWrite)) return undefined
       if (put === undefined) return [removal]
       return further === undefined ? [removal, put] : [put]
     })
+  }
+
+  /**
+   * True if a move has made `copy`, but its tombstone is not stored. Cem's device may then be
+   * deleting that copy in favour of Ben's, while Ben's device does the opposite.
+   */
+  #isOfUnfinishedMove(copy: Copy): boolean {
+    return this.#sites.some(source =>
+      codecMovesIn(source.address).some(
+        ({ tombstone }) =>
+          movesFrom(source, [tombstone]).length === 0 &&
+          JSON.stringify(this.#repairs.entries.endOf(source.path, tombstone)) ===
+            JSON.stringify(copy.site.path)
+      )
+    )
   }
 
   takeBack(source: CodecSite, id: string): Redirect {

@@ -75,13 +75,22 @@ export class CodecRepairs {
       const mayForward = this.#rights.mayForwardValue(site, sibling, home.site, this.#sites)
       return home.site.mayWrite && mayForward ? [removal, write] : undefined
     }
-    // Ada's and Ben's devices may each have read only a part of the moves, and choose opposite homes.
-    // They must not delete both copies in favour of each other. So a delete alone needs a substitute
-    // that was written later, which cannot hold both ways. An earlier one is written again, and no
-    // concurrent delete covers that new write.
+    const renewal = this.#rights.areUnlimited ? this.renewal(stray, home) : undefined
+    return renewal === undefined ? [removal] : [removal, renewal]
+  }
+
+  /**
+   * The write that makes it safe to delete a stray for which {@link carry} has none.
+   *
+   * Ada's and Ben's devices may each have read only a part of the moves, and choose opposite homes.
+   * They must not delete both copies in favour of each other. So a delete alone needs a substitute
+   * that was written later, which cannot hold both ways. An earlier one is written again, and no
+   * concurrent delete covers that new write.
+   */
+  renewal(stray: Stray, home: Copy): RepairWrite | undefined {
     const substitute = this.#substituteFor(stray, home) as SiblingInfo
-    if (!this.#rights.areUnlimited || timeOf(substitute) > timeOf(sibling)) return [removal]
-    return [removal, this.#again(substitute, home.site, keptExpiryMs(home.site.siblings))]
+    if (timeOf(substitute) > timeOf(stray.sibling)) return undefined
+    return this.#again(substitute, home.site, keptExpiryMs(home.site.siblings))
   }
 
   /**

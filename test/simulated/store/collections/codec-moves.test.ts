@@ -253,6 +253,41 @@ describe.each(['last-write-wins', joined] as const)('under access rules (%#)', m
     expect(found.filter(values => values.length > 0)).toHaveLength(1)
   })
 
+  test('two refused movers do not delete their equal copies in favour of each other', async () => {
+    const { cluster, ada, ben, cem, reloadOnline } = await withTwoOffline()
+    const read = (peer: Peer) => Promise.all(lists.map(list => notes(peer, list).get('7')))
+    // Ada has written both destinations, so her stored moves seem to lead to either.
+    for (const act of [move('new', 'March'), move('March', 'paid'), move('paid', 'new')])
+      await cluster.ask(ada, act)
+    cluster.heal()
+    await cluster.run(60_000)
+    for (const each of [ben, cem]) await cluster.ask(each, read)
+    for (const each of [ben, cem]) cluster.network.isolate(each)
+    await cluster.run(30_000)
+    await cluster.ask(ada, peer => moveEntry(notes(peer, 'new'), '7', { newId: '8' }))
+    await cluster.run(1000)
+    const moveAsLunch = (to: List) => (peer: Peer) =>
+      moveEntry(notes(peer, 'new'), '7', { to: notes(peer, to), change: () => 'Lunch' })
+    await cluster.ask(ben, moveAsLunch('March'))
+    await cluster.ask(cem, moveAsLunch('paid'))
+    await reloadOnline(cem)
+    // Ben sends his copy, and loses his connection just as his device deletes it again.
+    const isSending = async (peer: Peer) =>
+      (await peer.outbox()).some(({ list }) => list === 'u:firm:March')
+    cluster.network.reconnect(ben)
+    while (await cluster.ask(ben, isSending)) await cluster.run(20)
+    for (let ms = 0; ms < 5000 && !(await cluster.ask(ben, isSending)); ms++) await cluster.run(1)
+    cluster.network.isolate(ben)
+    expect(await cluster.ask(ben, isSending)).toBe(true)
+    await cluster.ask(cem, read)
+    await cluster.run(120_000)
+    cluster.heal()
+    await cluster.run(120_000)
+    const ofAda = await cluster.ask(ada, peer => notes(peer, 'new').get('8'))
+    const found = [ofAda, ...(await cluster.ask(ada, read))]
+    expect(found.flatMap(({ values }) => values)).toContain('Lunch')
+  })
+
   test('an edit of a stray stays at the source if the moved entry has been deleted', async () => {
     const cluster = await guardedCluster(1)
     const ben = await cluster.client(own('u'))
