@@ -272,7 +272,8 @@ export interface ErrorTable {
    * Nothing was deleted, and `details` has the counts. From `stop` or `leave`, it means that a peer
    * in memory has ended with such writes, which may be lost.
    * @remedy Try again when a server can be reached, and retry or discard what `session.problems()`
-   * or `peer.refused()` lists. Or pass `force: true` to give this work up. After a `stop`, make the writes again.
+   * or `peer.refused()` lists. Or pass `force: true` to give this work up. After a `stop`, make the writes again,
+   * or run a script with a folder again, which has kept them.
    */
   ERR_UNSENT_WRITES: 'QuorumError'
   /**

@@ -1,5 +1,5 @@
 /**
- * Makes a process fail if it exits while a peer in memory has writes that nobody else has. A running
+ * Makes a process fail if it exits while a script's peer has writes that nobody else has. A running
  * peer keeps its process alive, so this is for a script that ends by `process.exit()`, and never
  * calls `stop()`. Nothing can be sent any more by then.
  */

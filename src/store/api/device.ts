@@ -138,7 +138,7 @@ export interface DeviceCalls {
   forget(options?: ForgetOptions): Promise<ForgetResult>
 }
 
-/** Options of `stop`. They matter only for a peer with `storage: 'memory'`. */
+/** Options of `stop`. They matter only for a peer with `storage: 'memory'`, and for a script. */
 export interface StopOptions {
   /** Stops at once, and gives up the writes that are unsent or refused. @default false */
   readonly discard?: boolean | undefined

@@ -148,14 +148,16 @@ export interface PeerOptions {
    * Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no
    * quorum. It cannot write while it is alone, unless it is a client with a ticket. A peer that is
    * not durable, and names no weight, becomes an owner only beside fewer than `replicas` servers.
-   * @default 4 under Node.js, 1 in a browser and with storage 'memory'
+   * @default 4 under Node.js, 1 in a browser, in a script and with storage 'memory'
    */
   readonly weight?: number | undefined
   /**
    * True for a peer that is expected to keep its disk and come back. If false, as on a user's
    * device, a `put` without an explicit `w` succeeds on the local disk alone while other peers are
-   * unreachable. The write is handed off to its owners later.
-   * @default true under Node.js, false in a browser and with storage 'memory'
+   * unreachable. The write is handed off to its owners later. A new folder with `join` is a script,
+   * and so not durable, unless it names `listen`, `announce`, `zone`, `weight` or `replicas: 'all'`.
+   * A folder stays what its first run has made it.
+   * @default true under Node.js, false in a browser, in a script and with storage 'memory'
    */
   readonly durable?: boolean | undefined
   /**

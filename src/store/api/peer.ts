@@ -352,6 +352,9 @@ export interface Peer
    * with `ERR_UNSENT_WRITES`. A `process.exit()` before that prints the error, and exits with 1 unless
    * you name a code. Pass `discard: true` to give the writes up, as at the end of a test.
    *
+   * A script with a folder (see the option `durable`) waits and rejects in the same way. Its writes
+   * stay in the folder, also with `discard`, and its next run sends them.
+   *
    * A peer in memory does not wait if it is `durable`, or if it is alone and was never given anybody
    * to join. A `Storage` object of your own is taken to outlast the peer.
    *

@@ -104,7 +104,8 @@ export class DirectLink implements EngineLink {
     this.options.hooks.engine = engineView(() => this.run)
     this.events.target = peer
     // A peer with `durable: true` stands for a server, and its writes have waited for their quorum.
-    if (this.options.storage === 'memory' && !this.options.durable)
+    const { storage, durable, isScript } = this.options
+    if ((storage === 'memory' && !durable) || isScript)
       this.lastDelivery = new LastDelivery(this.#peer, () => peer.parts().snapshot())
   }
 

@@ -67,7 +67,7 @@ export interface EngineLink {
    */
   group(): GroupState | undefined
   stop(): Promise<void>
-  /** Only a peer in memory must deliver its writes before it stops. */
+  /** Only a script, or a peer in memory, must deliver its writes before it stops. */
   readonly lastDelivery?: LastDelivery | undefined
   /** Only a peer that tabs share can go on under its group's new invite link. */
   readonly relinking?: Relinking

@@ -3,7 +3,8 @@
  * awaits twenty puts while the server is down. Each put resolves, because the outbox has taken it.
  * So `stop()` first waits until others have those writes, and rejects if they do not.
  *
- * A peer with a folder or a database needs none of this, since its next run sends what is left.
+ * A script with a folder ends in the same way, since it may never run again (`script-options.ts`).
+ * Any other peer with a folder or a database needs none of this: its next run sends what is left.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
@@ -53,7 +54,8 @@ export class LastDelivery {
   /** Says what would be lost if the process or the page ended now, unless the app knows that. */
   get loss(): StoreError | undefined {
     const loss = this.#count()
-    return this.#isSettled || loss.unsent + loss.refused === 0 ? undefined : lossError(loss)
+    if (this.#isSettled || loss.unsent + loss.refused === 0) return undefined
+    return lossError(loss, this.#peer.run.options.isScript ? wording.folder : wording.memory)
   }
 
   /** With nothing to deliver, the peer stops synchronously. @throws `ERR_UNSENT_WRITES` */
@@ -144,15 +146,31 @@ export class LastDelivery {
   }
 }
 
-function lossError({ unsent, refused }: Loss): StoreError {
+const wording = {
+  memory: {
+    ends: "This peer has storage: 'memory', and ends with work that may exist nowhere else.",
+    retry: 'Make them again when a server, a member or a mailbox can be reached',
+    refusals: 'says why until the stop',
+    discard: 'To give such work up'
+  },
+  folder: {
+    ends: 'This peer ends with work that may exist only in its folder.',
+    retry: 'Start it on that folder again when a server can be reached',
+    refusals: 'says why in its next run',
+    discard: 'To leave such work to the next run'
+  }
+} as const
+
+function lossError(
+  { unsent, refused }: Loss,
+  { ends, retry, refusals, discard }: (typeof wording)[keyof typeof wording]
+): StoreError {
   const sentences = [
-    "This peer has storage: 'memory', and ends with work that may exist nowhere else.",
-    unsent > 0 &&
-      'Some writes have not arrived. Make them again when a server, a member or a mailbox can be ' +
-        'reached, or let stop() wait longer by timeoutMs.',
+    ends,
+    unsent > 0 && `Some writes have not arrived. ${retry}, or let stop() wait longer by timeoutMs.`,
     refused > 0 &&
-      `The owners have refused ${counted(refused, 'write')}: peer.refused() says why until the stop.`,
-    'To give such work up, call stop({ discard: true }).'
+      `The owners have refused ${counted(refused, 'write')}: peer.refused() ${refusals}.`,
+    `${discard}, call stop({ discard: true }).`
   ]
   return new StoreError('ERR_UNSENT_WRITES', sentences.filter(Boolean).join(' '), {
     outcome: 'indeterminate',

@@ -8,6 +8,7 @@
  */
 import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { MemberRecord } from '../../../dynamo/core/members/member-record.ts'
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import type { ProtocolEvent } from '../../../dynamo/protocol/machine/effect.ts'
@@ -34,6 +35,7 @@ import { LocalView } from '../../sync/local/local-view.ts'
 import { Outbox } from '../../sync/outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, type CheckedPeerOptions } from '../../engine/input/options.ts'
+import { namesItsKind, withScriptDefaults } from '../../engine/input/script-options.ts'
 import { addressCheck, sortAddresses } from '../../engine/input/usable-addresses.ts'
 import { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
@@ -140,6 +142,7 @@ async function startLifecycle(
     added: [],
     ticketSources,
     isTakeover,
+    namesItsKind: namesItsKind(options as PeerOptions),
     isFrozen: startsFrozen in (options as object),
     advanced
   }
@@ -277,6 +280,7 @@ interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly added: readonly string[]
   readonly ticketSources: TicketSources
   readonly isTakeover: boolean
+  readonly namesItsKind: boolean
   readonly isFrozen: boolean
   readonly advanced: StartContext['advanced']
   /** Only for the first run. */
@@ -332,22 +336,15 @@ async function startOn(
     advanced: longLived.advanced,
     logger
   })
+  const { peerId } = platform.identity(state.seed)
   const tickets = hasAuthority
-    ? new TicketHolder(
-        platform,
-        given,
-        storage,
-        platform.identity(state.seed).peerId,
-        longLived.ticketSources
-      )
+    ? new TicketHolder(platform, given, storage, peerId, longLived.ticketSources)
     : undefined
   if (tickets !== undefined) await tickets.load(longLived.isTakeover)
   const isClient = tickets?.isClient === true
   const access = networkAccessOf(platform, given, state, longLived)
-  const withLan = access.hasLan ? await withLanPeers(platform, given, state, issuers) : given
-  const options = isClient
-    ? { ...withLan, weight: 0, durable: false, relay: false, listen: [], announce: [] }
-    : withLan
+  const ofKind = optionsOfKind(given, isClient, longLived, state.view.get(peerId))
+  const options = access.hasLan ? await withLanPeers(platform, ofKind, state, issuers) : ofKind
   const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
   // Step 2: build the protocol, the network, and the driver between them.
   const role = roleCodeOf(memberCode)
@@ -594,6 +591,18 @@ function sealOfRun(
   if (tickets !== undefined) return contextSeal(cluster, tickets.held?.contextKey)
   const seal = sealOf(cluster, issuers)
   return former.length === 0 ? seal : { ...seal, others: [...(seal.others ?? []), ...former] }
+}
+
+/** A client's ticket overrides the options, and a script has defaults of its own. */
+function optionsOfKind(
+  given: CheckedPeerOptions,
+  isClient: boolean,
+  longLived: LongLivedDependencies,
+  last: MemberRecord | undefined
+): CheckedPeerOptions {
+  if (isClient)
+    return { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
+  return longLived.namesItsKind ? given : withScriptDefaults(given, last)
 }
 
 /**
