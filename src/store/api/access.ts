@@ -100,6 +100,13 @@ export interface TicketOptions {
    */
   readonly role?: TicketRole | undefined
   /**
+   * The id of the user who is logged in, for a client only. A storage serves only the first user
+   * that a ticket has named. With another user's ticket, the peer does not start, or stops, with
+   * `ERR_NOT_ADMITTED`, and keeps its unsent writes. The user counts as one of the grants.
+   * @default none, as for a visitor
+   */
+  readonly user?: string | number | bigint | undefined
+  /**
    * Up to 1,024, for a client only. A request costs the same however many there are. A user can
    * fill a new list offline only if a grant covers it already, as `'board:ada'` covers
    * `'board:ada:trip'`. You then cannot take that one list from her, because the wider grant still

@@ -365,7 +365,7 @@ export interface Peer
    * Why the peer has stopped, or `undefined` while it runs. The error is `ERR_CLOSED` after `stop`,
    * `leave` and `forget`. After a `forget` in any tab, its `details.isForgotten` is true. It is
    * `ERR_INTERNAL` if the peer has found one of its own invariants broken, and is not shared
-   * between tabs.
+   * between tabs. It is `ERR_NOT_ADMITTED` after a ticket of another `user`.
    *
    * @example peer.stopped().subscribe(reason => reason && console.log(reason.message))
    */

@@ -8,7 +8,9 @@ import type { Identity } from '../../../dynamo/ports/identity.ts'
 import { grantOf, limitsIn } from '../../support/grant-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { utf8 } from '../../support/text.ts'
+import { userBytesMax } from '../../support/user-name.ts'
 import { ticketText } from './ticket-text.ts'
+import { userGrant } from './ticket-user.ts'
 
 const clientTicketMsDefault = 3_600_000
 
@@ -26,6 +28,7 @@ export function issuedTicket(
     'cluster',
     'peerId',
     'role',
+    'user',
     'grants',
     'limits',
     'lifetimeMs'
@@ -44,10 +47,14 @@ export function issuedTicket(
     typeof peer === 'string' && isPeerId(peer),
     'peerId must be the whole id of the peer that asks'
   )
+  const user = userIn(reader)
+  const ofUser = user === undefined ? [] : [userGrant(user)]
+  const grantsLeft = grantsMax - ofUser.length
   check(
-    Array.isArray(grants) && grants.length <= grantsMax,
-    `grants must be an array of at most ${grantsMax}`
+    Array.isArray(grants) && grants.length <= grantsLeft,
+    `grants must be an array of at most ${grantsLeft}`
   )
+  check(isClient || user === undefined, 'user is for clients')
   check(
     isClient || reader.get('grants') === undefined,
     'grants are for clients: other roles may read and write every key'
@@ -64,7 +71,7 @@ export function issuedTicket(
   const issuedMs = Math.floor(wallMs)
   const terms = {
     role,
-    grants: Array.from(grants as unknown[], grantOf),
+    grants: [...Array.from(grants as unknown[], grantOf), ...ofUser],
     limits: limitsIn(reader.get('limits')),
     issuedMs,
     // 0 means that the ticket never expires.
@@ -83,4 +90,12 @@ export function issuedTicket(
     // does not get it.
     contextKey: isClient ? undefined : sha256(key.sign(utf8('dynamesh contexts')))
   })
+}
+
+/** Many databases number their users, and 4 is the same user as '4', as in the prefix `user:4`. */
+function userIn(reader: OptionReader): string | undefined {
+  const given = reader.get('user')
+  if (given === undefined) return undefined
+  const isNumber = typeof given === 'bigint' || Number.isSafeInteger(given)
+  return isNumber ? (given as number | bigint).toString() : reader.text('user', '', userBytesMax)
 }

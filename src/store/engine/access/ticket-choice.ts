@@ -2,7 +2,7 @@
  * Chooses a *ticket*, the signed access token of a peer, when the tabs that share the peer offer
  * different ones. `ticket-holder.ts` calls it.
  *
- * The peer must not slip into another user's identity, but a ticket names no user. So this file
+ * The peer must not slip into another user's identity, but a ticket may name no user. So this file
  * compares the tickets' permissions (*grants*). Say that the peer holds Ada's ticket, with a grant
  * for `user:ada`. Her second tab offers a ticket with the same grants, which is safe to take. Ben's
  * tab offers one with `user:ben` in place of `user:ada`. It has both lost and gained a grant, so it

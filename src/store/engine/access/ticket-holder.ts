@@ -14,12 +14,15 @@
  * - The tabs have been asked, and none has given a valid ticket with all rights, as when the user
  *   has lost a role. Then `ticket-choice.ts` picks the best of their answers (`#adoptBest`).
  *
+ * A ticket of another user than the storage's is never adopted (`ticket-user.ts`). In the second and
+ * the third case it ends the peer, or Ben would go on with Ada's ticket.
+ *
  * A *cutoff* is an operator's order that ends all tickets issued until some time. A *label* on a
  * grant tells the app's validator who the holder is. In a *takeover*, this tab starts the peer in
  * place of another tab.
  */
 import { grantsOverKey } from '../../../dynamo/core/members/grant-lookup.ts'
-import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
@@ -45,9 +48,12 @@ import { askTabs, type TicketSources } from './ticket-sources.ts'
 import { startWaitMs, fetchTicketWithTimeout } from './ticket-timeout.ts'
 import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
+import { userOf } from './ticket-user.ts'
 import { atMost } from '../../support/wait.ts'
 
 const ticketKey = metaKey('ticket')
+/** A row of its own, because a visitor's ticket may come between Ada's and Ben's. */
+const userKey = metaKey('ticket-user/1')
 /**
  * `retry` and `retryMax` bound the backoff after a failed fetch. `sleep` is the longest timer until
  * a renewal. `spreading` is the time that a new ticket may take to reach all servers.
@@ -99,6 +105,10 @@ export class TicketHolder {
   readonly #renewals = { begun: 0, adopted: 0 }
   readonly #stopped = new AbortController()
   #hasStarted = false
+  /** The hash of the first user that a ticket has named on this storage. */
+  #user: Uint8Array | undefined
+  readonly #userChanged = Promise.withResolvers<StoreError>()
+  #hasUserChanged = false
   #listener: Listener | undefined
   /** The fetch under way. It resolves to its failure, or to `undefined` if it has succeeded. */
   #fetching: Promise<StoreError | undefined> | undefined
@@ -141,6 +151,11 @@ export class TicketHolder {
     )
   }
 
+  /** Resolves when the login has become another user's, so that the peer must stop. */
+  get userChanged(): Promise<StoreError> {
+    return this.#userChanged.promise
+  }
+
   /** The grants under which this peer may read. */
   get readGrants(): readonly Grant[] {
     const terms = this.held?.terms
@@ -155,13 +170,14 @@ export class TicketHolder {
   /**
    * Loads the stored ticket, and waits a bounded time for a fresh one.
    *
-   * @throws `ERR_NOT_ADMITTED` for a wrong ticket text, and for a durable peer that has never had a
-   * ticket
+   * @throws `ERR_NOT_ADMITTED` for a wrong ticket text, for another user's ticket, and for a durable
+   * peer that has never had a ticket
    */
   async load(isTakeover: boolean): Promise<void> {
     const { ticket, durable, timeoutMs } = this.#options
     try {
-      const [stored] = await this.#storage.read([ticketKey])
+      const [stored, user] = await this.#storage.read([ticketKey, userKey])
+      this.#user = user
       this.held = this.#verified(stored && textOf(stored))
     } catch {
       // There is none, or it is of another authority.
@@ -178,11 +194,11 @@ export class TicketHolder {
       ? this.#ask(this.#preferredTab).then(() => undefined)
       : this.#fetch()
     const failure = await atMost(this.#platform.clock, waitMs, fetching)
-    // Two failures end the start. A wrong ticket that was given as a text stays wrong at each
+    // Beside another user's ticket, two failures end the start. A wrong ticket that was given as a text stays wrong at each
     // retry. And a server without any ticket does not know its role.
     const isFatal =
       typeof ticket === 'string' ? failure !== undefined : this.held === undefined && durable
-    if (isFatal) {
+    if (isFatal || this.#hasUserChanged) {
       this.stop()
       throw failure ?? this.#noTicketError('the ticket function did not answer in time')
     }
@@ -417,7 +433,7 @@ export class TicketHolder {
     const asCandidate = (ticket: HeldTicket | undefined): (HeldTicket & Candidate) | undefined =>
       ticket && { ...ticket, isValid: this.#isValid(ticket) }
     const others = [...answers].flatMap(([tab, { ticket }]) =>
-      tab === preferredTab ? [] : (asCandidate(ticket) ?? [])
+      tab === preferredTab || this.#isOfAnotherUser(ticket) ? [] : (asCandidate(ticket) ?? [])
     )
     const best = nextBest(
       asCandidate(this.held),
@@ -462,7 +478,8 @@ export class TicketHolder {
       // Say that Ada signs out in another tab, which calls `renew`, while this answer is on its
       // way. The answer still has her rights, and adopting it would undo the sign-out.
       const isOvertaken = renewal !== this.#renewals.adopted
-      if (!isOvertaken && this.#isValid(ticket) && this.#keepsAllRights(ticket)) {
+      const isUsable = this.#isValid(ticket) && !this.#isOfAnotherUser(ticket)
+      if (!isOvertaken && isUsable && this.#keepsAllRights(ticket)) {
         this.#preferredTab = tab
         await this.#adopt(ticket)
       }
@@ -476,7 +493,22 @@ export class TicketHolder {
     return rightsLost(this.held?.terms, terms) === 0
   }
 
+  #isOfAnotherUser(ticket: HeldTicket | undefined): boolean {
+    const user = ticket && userOf(ticket.terms)
+    return user !== undefined && this.#user !== undefined && !equalBytes(user, this.#user)
+  }
+
   async #adopt(held: HeldTicket): Promise<void> {
+    if (this.#isOfAnotherUser(held)) {
+      const error = new StoreError(
+        'ERR_NOT_ADMITTED',
+        "The ticket is of another user than this storage's data, which stays as it is. " +
+          'Give each user a storage name, or call forget() before the login changes.'
+      )
+      this.#hasUserChanged = true
+      this.#userChanged.resolve(error)
+      throw error
+    }
     this.#adoptions += 1
     if (this.#stopped.signal.aborted) return
     const isHeldAlready = this.held !== undefined && ticketText(held) === ticketText(this.held)
@@ -492,6 +524,8 @@ export class TicketHolder {
     const batch: StorageOperation[] = [
       { type: 'put', key: ticketKey, value: utf8(ticketText(held)) }
     ]
+    this.#user ??= userOf(held.terms)
+    if (this.#user !== undefined) batch.push({ type: 'put', key: userKey, value: this.#user })
     // The *startup cache* is the row by which the next page shows stored data before its peer runs.
     // It lists what the earlier ticket could read, so it is deleted. The leading tab writes a new
     // one.

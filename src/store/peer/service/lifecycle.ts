@@ -81,7 +81,7 @@ export interface Started {
   readonly indexed: Promise<void>
   /** Resolves when the storage becomes unusable and must be reopened. */
   readonly storageGone: Promise<StoreError>
-  /** Resolves when an invariant is found broken, and the peer must stop. */
+  /** Resolves when the peer must stop: an invariant is broken, or the user has changed. */
   readonly broken: Promise<StoreError>
   /** Resolves when another process is proven to run with this peer's key. */
   readonly duplicated: Promise<void>

@@ -104,7 +104,7 @@ export async function startPeer(
   context: StartContext = {}
 ): Promise<DirectLink> {
   const peer = await startLifecycle(platform, options, context)
-  // Nobody has the peer yet, so only a broken invariant can have stopped it.
+  // Nobody has the peer yet, so only a broken invariant or another user's ticket can have stopped it.
   const broken = peer.stopReason.live.snapshot()
   if (broken === undefined) return new DirectLink(peer)
   await peer.stop()
@@ -386,6 +386,7 @@ async function startOn(
   // peer runs with this peer's identity.
   const gone = Promise.withResolvers<StoreError>()
   const broken = Promise.withResolvers<StoreError>()
+  void tickets?.userChanged.then(broken.resolve)
   const duplicated = Promise.withResolvers<void>()
   const driver = new Driver({
     peer: ringPeer,

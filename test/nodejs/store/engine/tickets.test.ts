@@ -20,7 +20,14 @@ import {
 import { encodeHello, validateHello } from '../../../../src/dynamo/protocol/membership/hello.ts'
 import { parseTicketText } from '../../../../src/store/engine/access/ticket-text.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
-import { addressOf, errorOf, nextEvent, startPeer, until } from '../../../setup/peers.ts'
+import {
+  addressOf,
+  errorOf,
+  nextEvent,
+  startPeer,
+  temporaryFolder,
+  until
+} from '../../../setup/peers.ts'
 
 const key = createKey()
 const authority = authorityOf(key)
@@ -64,6 +71,9 @@ test.each<object>([
   { grants: [{ prefix: [], exact: true, read: true }] },
   { role: 'replica', grants: [] },
   { role: 'admin' },
+  { role: 'replica', user: 'ada' },
+  { user: '' },
+  { user: {} },
   { peerId: 'somebody' },
   { lifetimeMs: 31 * 86_400_000 }
 ])('no ticket is issued for %j', async terms => {
@@ -233,4 +243,43 @@ test('a revoked peer without data fails to start with ERR_REVOKED', async () => 
     code: 'ERR_REVOKED',
     details: { peer: server.peerId }
   })
+})
+
+/** All users have the same grants, so only `user` tells them apart. */
+const ticketFor =
+  (user: () => TicketOptions['user']) =>
+  ({ peerId }: { peerId: string }): string =>
+    ticketOf({ peerId, user: user(), grants: [{ prefix: 'list', read: true, write: true }] })
+const ofAnotherUser = {
+  code: 'ERR_NOT_ADMITTED',
+  message: expect.stringContaining('another user') as string
+}
+
+test("Ada's unsent write waits for her, whoever logs in on her storage meanwhile", async () => {
+  const server = await startPeer({
+    authority,
+    ticket: ({ peerId }) => ticketOf({ peerId, role: 'operator' })
+  })
+  const storage = await temporaryFolder()
+  const visit = (user: TicketOptions['user'], join: string[] = []) =>
+    startPeer({ authority, storage, durable: false, join, ticket: ticketFor(() => user) })
+  const ada = await visit(4)
+  await ada.put('list/tea', null, 'of Ada')
+  await ada.stop()
+  await (await visit(undefined)).stop()
+
+  await expect(visit('ben', [addressOf(server)])).rejects.toMatchObject(ofAnotherUser)
+  expect(server.status().keys).toBe(0)
+  await (await visit('4', [addressOf(server)])).sent()
+  expect((await server.get('list/tea')).texts).toEqual(['of Ada'])
+})
+
+test("a visitor may log in as Ada, and Ben's login then stops her peer", async () => {
+  let user: string | undefined
+  const peer = await startPeer({ authority, durable: false, ticket: ticketFor(() => user) })
+  user = 'ada'
+  await peer.renewTicket()
+  user = 'ben'
+  await expect(peer.renewTicket()).rejects.toMatchObject(ofAnotherUser)
+  expect(peer.stopped().snapshot()).toMatchObject(ofAnotherUser)
 })
