@@ -15,6 +15,7 @@ import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { BackEndGroup } from './back-end-group.ts'
 import type { CachedResult } from './cached-result.ts'
+import { guardingPlainUpdates } from './plain-updates.ts'
 import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
 import type { StuckActions } from './stuck-actions.ts'
 import type { ActionFailure } from './types.ts'
@@ -144,8 +145,9 @@ export async function runSteps(
   run: () => unknown,
   timeoutMs?: number
 ): Promise<void> {
+  const guarded = (): Promise<unknown> => guardingPlainUpdates(dependencies.peer, run)
   try {
-    await withTimeout(dependencies, tasks.around(run), timeoutMs)
+    await withTimeout(dependencies, tasks.around(guarded), timeoutMs)
   } catch (error) {
     tasks.close(error)
     // The timeout may fire in the middle of a step, such as sending a mail. The next attempt would

@@ -75,7 +75,8 @@ export interface Deciding {
 
 /**
  * What `apply` gets beside the plan. `apply` may run several times, so it makes each side effect as
- * a *step*, which a later run can recognize.
+ * a *step*, which a later run can recognize. Outside a step, a collection's own `update` fails with
+ * `ERR_USAGE` if a repetition would change the entry again, as adding 1 does.
  */
 export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
   /**

@@ -14,6 +14,7 @@ import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, stepBytesMax } from '../../dynamo/core/limits.ts'
 import { stepKey } from '../keys/action-keys.ts'
+import { guardingUpdates } from '../../store/extension/write-author.ts'
 import { textOf, utf8, utf8Bytes } from '../../store/support/text.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { TaskGroup } from './begun-calls.ts'
@@ -137,7 +138,9 @@ export class Steps {
       // A step has the same request id as `once` of that name, so an app can move from `once` to
       // steps while actions are half done.
       const { requestId } = this.#optionsOf(name)
-      const result = await this.#runOrReplay(name, requestId, () => work({ requestId }))
+      // A retry skips the whole step, so it may make any update (`plain-updates.ts`).
+      const unguarded = (): unknown => guardingUpdates(undefined, () => work({ requestId }))
+      const result = await this.#runOrReplay(name, requestId, unguarded)
       if (options?.readOnly === true) this.#completedReadOnly += 1
       return result as never
     })

@@ -1,7 +1,8 @@
 /**
  * Says on whose behalf a back end or a command writes, for histories and hooks. `AsyncLocalStorage`
  * carries the author through each `await`, so an app need not pass it to each write. It carries the
- * quorum for the reads of an action's `decide` in the same way.
+ * quorum for the reads of an action's `decide` in the same way, and the guard for the updates of a
+ * function that may be retried.
  */
 
 /** The way by which a change has reached the server. `'server'` is any other code of a back end. */
@@ -35,7 +36,16 @@ interface ReadDefaults {
   readonly options: { readonly r: number; readonly sloppy: boolean }
 }
 
+type Change<Value> = (value: Value | undefined) => Value | undefined
+
+/** Wraps the function of a collection's `update` that has no `requestId`. */
+type UpdateGuard = <Value>(
+  target: { readonly peer: { readonly peerId: string }; readonly list: string },
+  change: Change<Value>
+) => Change<Value>
+
 interface Scope {
+  guard?: UpdateGuard | undefined
   author?: Author | undefined
   reads?: ReadDefaults | undefined
 }
@@ -87,6 +97,24 @@ export function withReadDefaults(peer: { readonly peerId: string }, options: unk
   if (typeof options !== 'object' || options === null) return options
   const { r, sloppy } = options as Partial<ReadDefaults['options']>
   return r === undefined && sloppy === undefined ? { ...options, ...reads.options } : options
+}
+
+export const currentUpdateGuard = (): UpdateGuard | undefined =>
+  shared[scopesKey]?.getStore()?.guard
+
+/** Runs `work` with this guard, or with none. The author stays that of the scope around it. */
+export async function guardingUpdates<Result>(
+  guard: UpdateGuard | undefined,
+  work: () => Result
+): Promise<Awaited<Result>> {
+  const scopes = (shared[scopesKey] ??= createScopes())
+  const scope = Object.create(scopes?.getStore() ?? null) as Scope
+  scope.guard = guard
+  try {
+    return await (scopes ? scopes.run(scope, work) : work())
+  } finally {
+    scope.guard = undefined
+  }
 }
 
 function within<Result>(scope: Scope, work: () => Promise<Result>): Promise<Result> {

@@ -10,6 +10,7 @@
  * (`amending.ts`). `editor.preparing` runs a check of the input, and reports its failure in the
  * sync state. A *blind* write does not depend on the stored value.
  */
+import { currentUpdateGuard } from '../../extension/write-author.ts'
 import { writeStep } from '../../support/write-step.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -508,7 +509,13 @@ export class Collections {
       change: Updater<Value>,
       options?: UpdateOptions
     ): Promise<PutResult | undefined> =>
-      this.#update(this.#keyToWrite(list, id), formats(id, options?.expiresAt), change, options)
+      this.#update(
+        this.#keyToWrite(list, id),
+        formats(id, options?.expiresAt),
+        change,
+        options,
+        list
+      )
     this.writings.set(update, { list, options: definition, formats, ...(encode && { encode }) })
     // The cast is safe, because `update` resolves to `undefined` only if `change` returns that.
     return update as Collection<Value>['update']
@@ -518,11 +525,15 @@ export class Collections {
     key: Key,
     format: Format<Value>,
     change: Updater<Value>,
-    options: UpdateOptions | undefined
+    options: UpdateOptions | undefined,
+    list: string
   ): Promise<PutResult | undefined> {
-    this.#dependencies.editor.preparing(key, () => mustBeChange(change))
+    const { editor, peer } = this.#dependencies
+    editor.preparing(key, () => mustBeChange(change))
+    const guard = options?.requestId === undefined ? currentUpdateGuard() : undefined
+    const guarded = guard?.({ peer, list }, change) ?? change
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
-      const next = changedValue(format, change, siblings)
+      const next = changedValue(format, guarded, siblings)
       if (next === undefined) throw new Unchanged()
       mustNameExpiryOfUndo(options?.expiresAt, format.expiryOfUndone?.(siblings, next))
       return next
@@ -530,12 +541,7 @@ export class Collections {
     const resolution = Reflect.get(Object(options), resolutionOption) as Resolution | undefined
     try {
       return await this.amending.after(() =>
-        this.#dependencies.editor.write(
-          key,
-          format,
-          { isPut: false, valueAfter, resolution },
-          options
-        )
+        editor.write(key, format, { isPut: false, valueAfter, resolution }, options)
       )
     } catch (error) {
       if (error instanceof Unchanged) return undefined
