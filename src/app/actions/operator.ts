@@ -8,7 +8,7 @@ import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { GetOptions, GetResult, RangeOptions, WriteOptions } from '../../store/api/requests.ts'
 import { pausedBy, pauseKey, stuckList } from '../keys/action-keys.ts'
-import { kindOf } from '../../store/support/text.ts'
+import { kindOf, textOf } from '../../store/support/text.ts'
 import { anyJson } from './stored.ts'
 import type { ActionsOperator, StuckAction } from './types.ts'
 
@@ -108,7 +108,12 @@ export function operateActions(peer: OperatedPeer): ActionsOperator {
     stuck: async () => (await records()).map(([, record]) => record),
     retry: (id, user) => writeOrder('retry', id, user),
     abandon: (id, user) => writeOrder('abandon', id, user),
-    pause: () => set(pauseKey, pausedBy.operator),
+    async pause() {
+      // The pause of a rehearsed restore also protects the real app's files, so it stays.
+      const { values } = await get(pauseKey)
+      if (!values.some(value => textOf(value) === pausedBy.rehearsal))
+        await set(pauseKey, pausedBy.operator)
+    },
     resume: () => set(pauseKey, undefined),
     isPaused: async () => (await get(pauseKey)).values.length > 0
   }

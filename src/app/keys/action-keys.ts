@@ -30,7 +30,11 @@ export const stuckList = `${actionsName}:stuck`
 export const jobSenderPrefix = '@job:'
 /** While this key has a value, back ends begin nothing. The value says who has paused them. */
 export const pauseKey = `${actionsName}:paused`
-export const pausedBy = { operator: 'operator', restore: 'restore' } as const
+export const pausedBy = {
+  operator: 'operator',
+  restore: 'restore',
+  rehearsal: 'rehearsal'
+} as const
 
 /** The one action by which pages change teams. */
 export const teamsActionName = '@teams'

@@ -98,10 +98,10 @@ export class RestorePause<Entry extends ImportedEntry> implements ImportFilter<E
     return this.#writePause(undefined)
   }
 
-  /** Writes the pause, unless an operator has set one. Without `expiresAt` it has no end. */
+  /** Writes the pause, unless one waits for an operator. Without `expiresAt` it has no end. */
   async #writePause(expiresAt: number | undefined): Promise<void> {
     const { texts, replace } = await this.#environment.read(pauseKey)
-    if (texts.includes(pausedBy.operator)) return
+    if (texts.includes(pausedBy.operator) || texts.includes(pausedBy.rehearsal)) return
     try {
       await replace(pausedBy.restore, expiresAt)
     } catch (error) {

@@ -7,6 +7,7 @@ import { serveActions } from '../actions/calls.ts'
 import type { ActionServer } from '../actions/types.ts'
 import { withBackup, type UploadsBackup } from './backup/saved-uploads.ts'
 import { segmentOf, unfolded } from '../../files/reference.ts'
+import type { FileStorage } from '../files/server/file-storage.ts'
 import { folderStorage } from '../files/server/folder-storage.ts'
 import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
 import type { HttpLogin } from '../http/options.ts'
@@ -20,6 +21,7 @@ import type { AppRules } from '../model/rules.ts'
 import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
 import type { UserServer } from '../members/erasure-types.ts'
 import { serveUsersOn } from '../erasure/user-server.ts'
+import { sparedInRehearsal } from './rehearsal.ts'
 import type { ServerOptions } from './types.ts'
 
 export type AnyServerOptions = ServerOptions<unknown, AppRules | undefined>
@@ -96,7 +98,7 @@ export function startServices(
     // may delete only its own files (`../members/grants.ts`).
     mayDelete: options.files?.mayDelete ?? (declared && 'writers'),
     path: paths.files,
-    storage: options.files?.storage ?? withBackup(folderStorage(uploads), backup?.uploads),
+    storage: storageOf(options, { peer, uploads, backup }),
     login: sessions.login
   })
   const teams =
@@ -118,6 +120,16 @@ export function startServices(
     users.stop()
     throw error
   }
+}
+
+function storageOf(
+  { files }: AnyServerOptions,
+  { peer, uploads, backup }: Omit<Parameters<typeof startServices>[1], 'key'>
+): FileStorage {
+  const given = files?.storage
+  if (given === undefined) return withBackup(folderStorage(uploads), backup?.uploads)
+  // An app that writes its backup is no rehearsal.
+  return backup === undefined ? sparedInRehearsal(given, peer) : given
 }
 
 /**

@@ -30,6 +30,12 @@ export function registerOriginal(storage: FileStorage): FileStorage {
   return storage
 }
 
+/** Lets the library's own `wrapper` count as original if the `call` that it wraps does. */
+export function standingFor<Call extends object>(call: Call, wrapper: Call): Call {
+  if (plainCalls.has(call)) plainCalls.add(wrapper)
+  return wrapper
+}
+
 export const wraps = (storage: FileStorage, call: 'has' | 'read' | 'deleteGroup'): boolean =>
   !plainCalls.has(storage[call])
 

@@ -291,13 +291,15 @@ async function importRestored(peer: Peer, file: string, settings: StoreSettings)
 
 /**
  * A folder from the continuous backup that starts without that backup is a rehearsal, or a look at
- * old data. The real app still runs, so this copy must not send its due mails a second time.
+ * old data. The real app still runs, so this copy must not send its due mails a second time, or
+ * delete the files in its bucket (`app/server/rehearsal.ts`).
  */
 async function pauseRehearsal(peer: Peer, { folder, logger }: StoreSettings): Promise<void> {
-  await peer.update(pauseKey, () => pausedBy.operator)
+  await peer.update(pauseKey, () => pausedBy.rehearsal)
   logger.warn(
-    'This restored copy runs without its backup, so its actions, jobs and hooks are paused. If it ' +
-      `is to be the real app, run "dynamesh actions resume --data ${folder}".`
+    'This restored copy runs without its backup, so its actions, jobs and hooks are paused, and ' +
+      'it deletes no file outside its folder. ' +
+      `If it is to be the real app, run "dynamesh actions resume --data ${folder}".`
   )
 }
 

@@ -19,7 +19,7 @@ import { long } from '../../../setup/sample.ts'
 import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { eventually } from '../../../setup/until.ts'
-import { newFolder, quick, unreachable } from '../../store/backup/machines.ts'
+import { inFolder, newFolder, quick, unreachable } from '../../store/backup/machines.ts'
 import { addOne, backEnd, browserAt, cluster, countOf, countsOf } from './app.ts'
 import { delivered, listening, smallRing } from './app.ts'
 
@@ -258,6 +258,27 @@ test('a file that is deleted from the bucket comes back with an undo, until its 
   expect(await (await mesh.files.get(photo)).text()).toBe('Boiler')
   await mesh.users.erase('ada')
   expect(await (await fetch(`${bucket}?prefix=uploads/.trash`)).text()).not.toContain('<Key>')
+})
+
+test("a rehearsed restore deletes nothing in production's bucket until it is resumed", async () => {
+  await useBucket()
+  const { machine, environment } = await inFolder()
+  const [production, { server, url }] = [await machine(), await listening()]
+  production.mesh.attach(server)
+  const session = await (await browserAt(url))()
+  const photo = await session.files.add('photos', new Blob(['Boiler']))
+  await delivered(session)
+  await production.mesh.stop()
+  const data = await newFolder()
+  await runCommand(['restore', '--at', 'now', '--data', data], { environment })
+  await (await backEnd({ data })).mesh.stop()
+  const { files } = (await backEnd({ data })).mesh
+  await runCommand(['actions', 'pause', '--data', data])
+  await expect(files.delete(photo)).rejects.toThrow(/actions resume/)
+  expect(await (await files.get(photo)).text()).toBe('Boiler')
+  await runCommand(['actions', 'resume', '--data', data])
+  await files.delete(photo)
+  await expect(files.get(photo)).rejects.toMatchObject({ code: 'ERR_NOT_FOUND' })
 })
 
 test("a deleted file leaves the bucket after the retention, by the bucket's clock too", async () => {

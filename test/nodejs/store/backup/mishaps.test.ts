@@ -163,7 +163,7 @@ test('a restored copy that starts without its backup is paused', async () => {
   await runCommand(['restore', '--at', 'now', '--data', data], { environment })
   const { mesh, warnings } = await backEnd({ data })
   expect(warnings.join()).toContain('dynamesh actions resume')
-  expect((await mesh.peer.get(pauseKey)).texts).toEqual([pausedBy.operator])
+  expect((await mesh.peer.get(pauseKey)).texts).toEqual([pausedBy.rehearsal])
 })
 
 test('a check fails for uploads that are elsewhere, and a stop for a link that leads nowhere', async () => {
