@@ -70,6 +70,16 @@ const plainOptions = [
 const addressesMax = 256
 const islandBoundsMs = { min: 5000, max: 30 * 86_400_000 } as const
 
+/**
+ * A `true` in the code stays there for good, and would one day start the app without its volume. So
+ * in production only the variable consents, whose date expires.
+ */
+function startAnewOf(reader: OptionReader): boolean {
+  const byVariable = startsAnew(process.env)
+  const isAsked = reader.boolean('startAnew', byVariable)
+  return isAsked && (byVariable || process.env['NODE_ENV'] !== 'production')
+}
+
 /** Throws `ERR_OPTIONS` with all problems. */
 export function settingsOf(options: AnyServerOptions): Settings {
   const names = [
@@ -100,7 +110,7 @@ export function settingsOf(options: AnyServerOptions): Settings {
     machines,
     islandMs: islandMsOf(reader, new Set(machines).size),
     proxies: reader.texts('proxies', listIn(variable('PROXIES')), addressesMax),
-    startAnew: reader.boolean('startAnew', startsAnew(process.env)),
+    startAnew: startAnewOf(reader),
     folderWaitMs: reader.integer('folderWaitMs', 30_000, 0, 3_600_000)
   }
   // This validates the options `model` and `teams`.

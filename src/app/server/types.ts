@@ -147,7 +147,8 @@ export interface ServerOptions<
    * tell each device that its lists are empty, and the devices would hand their unsent work to that
    * wrong store. So without this option, the server refuses to start, or turns away the devices
    * that have the app's earlier data. Those browsers work offline meanwhile. With `true`, the
-   * server starts, and lets those devices in from then on.
+   * server starts, and lets those devices in from then on. With `NODE_ENV=production`, `true` does
+   * not count, because it would never expire. Set the variable there.
    * @default true if the variable `DYNAMESH_START_ANEW` is today's date, or is 1 outside production
    */
   readonly startAnew?: boolean | undefined

@@ -257,7 +257,7 @@ test('a folder that goes while the app runs stops it, and no empty store takes i
   expect(await readdir(data)).toEqual([])
 })
 
-test('in production, a DYNAMESH_START_ANEW that was left set starts no empty folder', async () => {
+test('in production, a consent that was left in a variable or the code starts no empty folder', async () => {
   const [data, key] = [await temporaryFolder(), createKey()]
   onTestFinished(() => void vi.unstubAllEnvs())
   vi.stubEnv('NODE_ENV', 'production')
@@ -265,6 +265,7 @@ test('in production, a DYNAMESH_START_ANEW that was left set starts no empty fol
     vi.stubEnv('DYNAMESH_START_ANEW', leftover)
     await expect(backEnd({ data, key })).rejects.toThrow(/has no store/)
   }
+  await expect(backEnd({ data, key, startAnew: true })).rejects.toThrow(/has no store/)
   const { message } = await errorOf(() => backEnd({ data, key }))
   vi.stubEnv('DYNAMESH_START_ANEW', /ANEW=([\d-]+)/.exec(message)?.[1])
   await backEnd({ data, key })
