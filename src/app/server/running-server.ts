@@ -11,6 +11,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { tokenIn } from '../../store/support/lines.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause } from '../../store/support/pause.ts'
+import { anewAdvice } from '../../store/support/start-anew.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { EntryLocks } from '../erasure/entry-locks.ts'
 import { checkWrites } from '../runtime/write-check.ts'
@@ -44,6 +45,8 @@ export interface Store {
    * empty lists.
    */
   readonly takesAllDevices: boolean
+  /** True if the key was replaced, and nobody has confirmed that `secretFor` changes with it. */
+  readonly hasUnconfirmedSecrets: boolean
   readonly uploads: string
   readonly backup?: (AppBackup & { readonly uploads: UploadsBackup | undefined }) | undefined
   readonly island?: AppServer['island']
@@ -191,7 +194,7 @@ export class RunningServer {
       fromOtherMachines: request => fromOtherMachines(settings.machines, request),
       login: (request, extra) => services().sessions.login(request, extra),
       renew: user => services().sessions.renew(user),
-      secretFor: purpose => secretOf(store.key, purpose),
+      secretFor: purpose => secretOf(store, purpose),
       stop: () => (this.#stopping ??= this.#stop(settings))
     }
   }
@@ -277,9 +280,17 @@ export class RunningServer {
  * Derives a secret from the key. The key is trimmed, because it may come from a file with a line
  * break on one machine, and from a variable on another.
  */
-function secretOf(key: string, purpose: string): string {
+function secretOf({ key, hasUnconfirmedSecrets }: Store, purpose: string): string {
   if (typeof purpose !== 'string' || purpose === '')
     throw new StoreError('ERR_OPTIONS', "secretFor needs a purpose, such as 'accounts'.")
+  if (hasUnconfirmedSecrets)
+    throw new StoreError(
+      'ERR_CONFIG',
+      `The app's key was replaced, so secretFor(${JSON.stringify(purpose)}) would change, and what ` +
+        'the old secret has encrypted, such as second factors, would be lost. Use the old secret in ' +
+        'its place, as in BETTER_AUTH_SECRET: an app with the old key gives it. To take new ' +
+        `secrets, ${anewAdvice()}: the data stays.`
+    )
   return createHmac('sha256', tokenIn(key)).update(`secret of an app: ${purpose}`).digest('hex')
 }
 

@@ -269,6 +269,9 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    * replace the key. Otherwise all users must log in again, and set up their second factors again.
    * Passwords and passkeys do not depend on it.
    *
+   * @throws `ERR_CONFIG` after the key was replaced, until a start with `DYNAMESH_START_ANEW` has
+   * confirmed the new secrets
+   *
    * @example const cookieSecret = mesh.secretFor('accounts')
    */
   secretFor(this: void, purpose: string): string

@@ -40,6 +40,8 @@ export interface FolderSettings {
 export interface AppFolder extends Pick<AppLabel, 'authority' | 'takesAllDevices' | 'keyMadeAtMs'> {
   readonly key: string
   readonly isKeyNew: boolean
+  /** True if the key was replaced, and nobody has confirmed that `secretFor` changes with it. */
+  readonly hasUnconfirmedSecrets: boolean
   /** False for an app server that joins other servers, and has never had a store. */
   readonly stores: boolean
   /** True for one of several machines that has yet to get its data from the others. */
@@ -82,18 +84,21 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   // store folder, which does not count as `hadKey`. So this start still counts as the first.
   const isFirstStart = label === undefined && settings.key === undefined && !hadKey
   const keyMadeAtMs = isFirstStart ? Date.now() : label?.keyMadeAtMs
+  const secretsAuthority = unconfirmedAuthority(settings, label, authority)
   const labelText = JSON.stringify({
     format: 1,
     cluster,
     authority,
     takesAllDevices,
     keyMadeAtMs,
+    secretsAuthority,
     uploads: settings.uploadsPlace
   } satisfies AppLabel)
   return {
     ...clusterKey,
     takesAllDevices,
     keyMadeAtMs,
+    hasUnconfirmedSecrets: secretsAuthority !== undefined,
     stores: hasData || !joins || isNewMachine,
     isNewMachine,
     restored: isRestored ? join(folder, appNames.restored) : undefined,
@@ -103,6 +108,16 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
         ? undefined
         : atomicWrite(join(folder, appNames.label), labelText)
   }
+}
+
+/** The replaced key's authority, unless the operator has confirmed that the secrets change too. */
+function unconfirmedAuthority(
+  { startAnew }: FolderSettings,
+  label: AppLabel | undefined,
+  authority: string
+): string | undefined {
+  const earlier = label?.secretsAuthority ?? label?.authority
+  return startAnew || earlier === authority ? undefined : earlier
 }
 
 /** True if only a backup can give this folder its data. */
@@ -311,5 +326,7 @@ const otherKeyError = (folder: string): StoreError =>
   new StoreError(
     'ERR_CONFIG',
     `${folder} was made with another key than the one that is given now. Check DYNAMESH_KEY. ` +
-      `To replace the key on purpose, ${anewAdvice()}: the data stays. Nothing was changed.`
+      `To replace the key on purpose, ${anewAdvice()}: the data stays, but each secretFor ` +
+      'changes. So first put the old secret of the accounts into BETTER_AUTH_SECRET, or all second ' +
+      'factors are lost. Nothing was changed.'
   )

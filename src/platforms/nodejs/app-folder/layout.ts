@@ -49,6 +49,11 @@ export interface AppLabel {
   readonly takesAllDevices: boolean
   /** When a start made the key in this folder. A folder from before 0.6.0 lacks this field. */
   readonly keyMadeAtMs?: number | undefined
+  /**
+   * The authority of a replaced key, until the operator has confirmed that the app's secrets
+   * (`secretFor`) change with the key. She does that by starting anew.
+   */
+  readonly secretsAuthority?: string | undefined
   /** Where the last start stored uploads. A folder from before 0.11.0 lacks this field. */
   readonly uploads?: UploadsPlace | undefined
 }
@@ -66,7 +71,8 @@ export async function readLabel(folder: string): Promise<AppLabel | undefined> {
 
 /** Throws `ERR_STORE_VERSION` or `ERR_CONFIG`. */
 export function labelIn(text: string, file: string): AppLabel {
-  const { format, cluster, authority, takesAllDevices, keyMadeAtMs, uploads } = fieldsOf(text)
+  const { format, cluster, authority, takesAllDevices, keyMadeAtMs, secretsAuthority, uploads } =
+    fieldsOf(text)
   if (typeof format === 'number' && format > 1)
     throw new StoreError(
       'ERR_STORE_VERSION',
@@ -79,6 +85,7 @@ export function labelIn(text: string, file: string): AppLabel {
       authority,
       takesAllDevices: takesAllDevices === true,
       ...(typeof keyMadeAtMs === 'number' && { keyMadeAtMs }),
+      ...(typeof secretsAuthority === 'string' && { secretsAuthority }),
       uploads: uploadsPlaces.find(place => place === uploads)
     }
   throw new StoreError(

@@ -67,7 +67,7 @@ export interface StoreSettings extends FolderSettings {
 
 export interface AppStore extends Pick<
   AppFolder,
-  'key' | 'authority' | 'keyMadeAtMs' | 'takesAllDevices'
+  'key' | 'authority' | 'keyMadeAtMs' | 'takesAllDevices' | 'hasUnconfirmedSecrets'
 > {
   readonly peer: Peer
   readonly uploads: string
@@ -178,6 +178,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       authority,
       keyMadeAtMs: opened.keyMadeAtMs,
       takesAllDevices: opened.takesAllDevices,
+      hasUnconfirmedSecrets: opened.hasUnconfirmedSecrets,
       uploads: join(folder, appNames.uploads),
       backup,
       island,

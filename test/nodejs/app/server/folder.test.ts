@@ -102,6 +102,23 @@ test('a missing key, another key and a missing store are refused, and nothing is
   expect(await countOf((await backEnd({ data })).mesh.peer)).toBe(1)
 })
 
+test('a new key changes no secret until the operator has confirmed that', async () => {
+  const [oldKey, key] = [createKey(), createKey()]
+  const { mesh, data } = await backEnd({ key: oldKey, startAnew: true })
+  const old = mesh.secretFor('accounts')
+  await mesh.stop()
+  const secretWith = async (options: Parameters<typeof backEnd>[0]): Promise<string> => {
+    const { secretFor, stop } = (await backEnd({ data, key, ...options })).mesh
+    await stop()
+    return secretFor('accounts')
+  }
+  await expect(secretWith({ peer: { authority: authorityOf(oldKey) } })).rejects.toThrow(/replaced/)
+  await expect(secretWith({})).rejects.toThrow(/replaced/)
+  const confirmed = await secretWith({ startAnew: true })
+  expect(confirmed).not.toBe(old)
+  expect(await secretWith({})).toBe(confirmed)
+})
+
 test('a given key starts no empty folder, unless the app is said to be new', async () => {
   const [data, key] = [await temporaryFolder(), createKey()]
   expect((await errorOf(() => backEnd({ data, key }))).message).toMatch(/DYNAMESH_START_ANEW=20/)
