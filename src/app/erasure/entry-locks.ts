@@ -7,9 +7,7 @@
  * A lock has a hash of the entry's key, and the ids of versions, but no personal data. It stays for
  * ever. A write is checked synchronously, so each server follows the list of locks in memory.
  */
-import { logMarker, logOf } from '../../dynamo/core/document-log.ts'
-import { toHex, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
-import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { covers, type CausalContext } from '../../dynamo/core/versions/causal-context.ts'
 import { formatDot, parseDot, type Dot } from '../../dynamo/core/versions/dot.ts'
@@ -24,6 +22,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { hooksOf, type PeerHooks } from '../../store/extension/hooks.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { lockIdOf, logAround } from '../keys/lock-ids.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { DiskPurge } from './disk-purge.ts'
 
@@ -53,16 +52,6 @@ const locksIn = (peer: Peer) =>
       return { erased: all('erased'), tombstones: all('tombstones'), editions: all('editions') }
     }
   })
-
-/** The log of the shared text that this key is an edit of, or `undefined` for any other key. */
-function logAround(key: Uint8Array): Uint8Array | undefined {
-  const [list] = partsOf(key) ?? []
-  return list !== undefined && toMapKey(list).includes(logMarker) ? list : undefined
-}
-
-/** An entry and the edits of its shared text have one lock, which is named after the text's log. */
-const lockIdOf = (key: Uint8Array): string =>
-  toHex(sha256(logAround(key) ?? logOf(key)).subarray(0, 16))
 
 /**
  * The edition in the name of a log's item (`integrations/yjs/log-items.ts`). The items of early

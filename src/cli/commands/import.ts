@@ -146,7 +146,7 @@ async function report(
     : `${counts.added} added, ${counts.changed} changed`
   const notes = [
     leftOut > 0 ? `, ${leftOut} left out` : '',
-    ofErasedUsers > 0 ? `, ${ofErasedUsers} of erased users left out` : ''
+    ofErasedUsers > 0 ? `, ${ofErasedUsers} of erased users or entries left out` : ''
   ]
   await terminal.print(
     isJson

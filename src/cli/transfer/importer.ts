@@ -142,7 +142,7 @@ async function writeSpooled(
   await pipelined(checked.batches(), terminal, async writes => {
     throwIfInterrupted(terminal)
     const keys = writes.map(({ key }) => key)
-    const isErased = await erased.had(keys)
+    const isErased = await erased.covers(keys)
     const valid: KeyWrite[] = []
     let index = 0
     for await (const { siblings } of currentKeys(access, keys, options)) {
@@ -227,7 +227,7 @@ async function writesOfBatch(
 ): Promise<readonly KeyWrite[]> {
   const batchWrites: KeyWrite[] = []
   const keys = batch.map(({ record }) => record.key)
-  const isErased = await erased.had(keys)
+  const isErased = await erased.covers(keys)
   let index = 0
   for await (const now of currentKeys(access, keys, options)) {
     const { record, place } = batch[index] as LocatedRecord

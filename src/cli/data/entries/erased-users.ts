@@ -6,8 +6,13 @@
  * erased. The value's field `private` lists her private collections that were erased. The field
  * `entries` is true if her *own entries* were erased too, which are those in shared collections
  * whose ids name her as their author.
+ *
+ * A person can also be a single entry, such as a customer. `eraseEntry` leaves a *lock* for it,
+ * which is named by a hash of its key (`app/erasure/entry-locks.ts`).
  */
 import { nameOf, userOf } from '../../../files/reference.ts'
+import { lockIdOf } from '../../../app/keys/lock-ids.ts'
+import { reservedKeys } from '../../../app/keys/reserved-keys.ts'
 import { authorOf } from '../../../app/model/ids.ts'
 import {
   erasedKey,
@@ -20,7 +25,7 @@ import { utf8 } from '../../../store/support/text.ts'
 import { userOfKey } from '../../../store/support/user-name.ts'
 import type { Access } from '../../access/access.ts'
 import { partsOfList } from '../model/list-name.ts'
-import { currentKeys } from './current-items.ts'
+import { currentItems, currentKeys } from './current-items.ts'
 import { valuesOf } from './entry-format.ts'
 import { listAndIdOf } from './selection.ts'
 
@@ -31,6 +36,7 @@ export class ErasedUsers {
   readonly #options: GetOptions
   /** The cached lockouts, by their keys. A user who is not erased has `undefined`. */
   readonly #lockouts = new Map<string, Lockout | undefined>()
+  #locks: Promise<ReadonlyMap<string, number>> | undefined
 
   constructor(access: Access, options: GetOptions) {
     this.#access = access
@@ -69,6 +75,18 @@ export class ErasedUsers {
     )
   }
 
+  /** For each key, the time of its last `eraseEntry`, or `undefined` if it has had none. */
+  async entriesErasedAtMs(keys: readonly Uint8Array[]): Promise<readonly (number | undefined)[]> {
+    const locks = await (this.#locks ??= this.#readLocks())
+    return keys.map(key => (locks.size === 0 ? undefined : locks.get(lockIdOf(key))))
+  }
+
+  /** For each key, whether it was erased, with its user or by itself. */
+  async covers(keys: readonly Uint8Array[]): Promise<readonly boolean[]> {
+    const erasedAtMs = await this.entriesErasedAtMs(keys)
+    return (await this.had(keys)).map((had, index) => had || erasedAtMs[index] !== undefined)
+  }
+
   /**
    * True if an erasure has covered the file. `dynamesh erase` erases a user's files only with the
    * flag `--entries`. Without that flag her entries stay, and so do the files that they refer to.
@@ -77,6 +95,16 @@ export class ErasedUsers {
     const user = nameOf(userOf(path))
     const key = user === undefined ? undefined : erasedKey(user)
     return (await this.#readLockouts([key])).get(key)?.entries === true
+  }
+
+  /** Reads all locks, as each server does, which spares an import a further read for each row. */
+  async #readLocks(): Promise<ReadonlyMap<string, number>> {
+    const times = new Map<string, number>()
+    const locks = currentItems(this.#access, reservedKeys.erasedEntries, this.#options)
+    for await (const { key, siblings } of locks)
+      if (valuesOf(siblings).length > 0)
+        times.set(listAndIdOf(key)[1] ?? '', Math.max(...siblings.map(each => each.wallTimeMs)))
+    return times
   }
 
   async #readLockouts(

@@ -36,7 +36,7 @@ export function planText(plan: Plan, { saved, files }: Planning, showsAll: boole
       'not found, and left alone; --uploads and --saved-uploads name the folders'
     ],
     [plan.documentsLeft, 'shared document', 'left alone, since only a deleted one comes back'],
-    [plan.erased, 'value', 'of erased users left out'],
+    [plan.erased, 'value', 'of erased users or entries left out'],
     [files.erased.size, 'file', 'of erased users left out']
   ]
   const { name, members = [] } = plan.team ?? {}

@@ -61,7 +61,7 @@ export interface Plan {
   documentsLeft: number
   /**
    * The number of deleted entries that do not come back, because they were deleted when their
-   * user's account was erased.
+   * user's account was erased, or by `eraseEntry`.
    */
   erased: number
 }
@@ -105,7 +105,7 @@ export async function planUndo(planning: Planning): Promise<Plan> {
       continue
     }
     if (exists && planning.onlyDeleted) continue
-    if (!exists && (await isErased(planning, now.key))) {
+    if (await isErased(planning, now.key, exists)) {
       plan.erased++
       continue
     }
@@ -148,10 +148,19 @@ function logsIn(saved: SavedData): ReadonlyMap<string | undefined, readonly Uint
   return logs
 }
 
-async function isErased({ saved, erased }: Planning, key: Uint8Array): Promise<boolean> {
+/** True if the backup has a value for this key that was erased since. */
+async function isErased(
+  { saved, erased }: Planning,
+  key: Uint8Array,
+  exists: boolean
+): Promise<boolean> {
   const record = saved.records.get(toMapKey(key))?.record
   if (record === undefined || valuesOf(siblingsIn(record)).length === 0) return false
-  return (await erased.had([key])).includes(true)
+  // A new entry may have the id of an erased one. A backup from after the erasure has that new
+  // entry, which may come back. One from before must not overwrite it with the erased value.
+  const [erasedAtMs = -Infinity] = await erased.entriesErasedAtMs([key])
+  if (erasedAtMs >= saved.takenAtMs) return true
+  return !exists && (await erased.had([key])).includes(true)
 }
 
 /**

@@ -372,3 +372,29 @@ test('an erasure, an expiry, a delete and a dismissal leave no byte of a losing 
   await cards.put('erased', { title: 'new' })
   expect((await cards.get('erased')).conflicts).toBeUndefined()
 })
+
+test('an import and an undo leave an erased entry out, but not a new one with its id', async () => {
+  const { mesh, run, ok, folder } = await app()
+  const customers = mesh.peer.collection('customers', {
+    codec: json<string>(),
+    merge: 'last-write-wins'
+  })
+  const names = async () => (await customers.entries()).entries.map(({ value }) => value)
+  const undo = (file: string) => ok('undo', file, '--list', 'customers', '--yes')
+  await customers.update('1', () => 'Ada')
+  await customers.update('2', () => 'Ben')
+  await run(['backup', 'before.tar.gz'])
+  await writeFile(join(folder, 'old.jsonl'), (await run(['export', '--list', 'customers'])).text)
+  await eraseEntry(mesh.peer, customers, '1')
+  await customers.clear()
+  expect(await ok('import', 'old.jsonl')).toMatchObject({ added: 1, ofErasedUsers: 1 })
+  expect(await undo('before.tar.gz')).toMatchObject({ ofErasedUsers: 1 })
+  expect(await names()).toEqual(['Ben'])
+
+  await customers.update('1', () => 'Cleo')
+  await undo('before.tar.gz')
+  await run(['backup', 'after.tar.gz'])
+  await customers.clear()
+  await undo('after.tar.gz')
+  expect(await names()).toEqual(['Cleo', 'Ben'])
+})
