@@ -19,8 +19,8 @@ import type { DocOptions, SyncedDoc } from './synced-doc.ts'
  * its edits, however large the document is.
  *
  * The key may be `[list, id]`. A document exists from its first edit on, and `peer.range(list)`
- * then lists it. Its text is stored apart from the key, so `keepOffline(list)` downloads only the
- * ids. To have a document's text offline, keep it open until `isCaughtUp`.
+ * then lists it. `keepOffline(list)` downloads the text of all its documents, and gives up a list
+ * of more than 1,024. To have a single document offline, keep it open until `isCaughtUp`.
  *
  * Whatever `doc` already contains is saved as an edit, so start with an empty `Doc` unless you
  * import a document. Give a user who may only read an empty `Doc` each time, with no other Yjs

@@ -338,26 +338,26 @@ describe('a document of 817c4ac', () => {
   })
 })
 
-test('a document whose list is kept offline is loaded there only once it has been opened', async () => {
+test('a list that is kept offline is ready only with the text of its documents', async () => {
   const { cluster, device } = await withDevice(own('notes'))
-  const [opened, unopened] = [
+  const [earlier, later] = [
     ['notes', 'attic'],
     ['notes', 'library']
   ] as const
-  for (const key of [opened, unopened])
-    await cluster.ask(
-      ada,
-      (await openNote(cluster, ada, { key, doc: docWith('text') })).synced.stop
-    )
-  await cluster.ask(device, peer => peer.keepOffline('notes'))
-  expect(await storedText(cluster, device, opened)).toBe('text')
+  const write = async (key: typeof earlier | typeof later) =>
+    cluster.ask(ada, (await openNote(cluster, ada, { key, doc: docWith('text') })).synced.stop)
+  await write(earlier)
+  await cluster.ask(device, async peer => {
+    await peer.keepOffline('notes')
+    await new Promise(ready => peer.offline().subscribe(state => state.isReady && ready(state)))
+  })
   await cutOff(cluster, device)
-  expect(await storedText(cluster, device, opened)).toBe('text')
-  const note = await openNote(cluster, device, { key: unopened })
-  await cluster.run(30_000)
-  expect(note.synced.status.snapshot().isLoaded).toBe(false)
+  expect(await storedText(cluster, device, earlier)).toBe('text')
   cluster.heal()
-  expect(await cluster.ask(device, () => note.synced.loaded.then(note.text))).toBe('text')
+  await write(later)
+  await cluster.run(60_000)
+  await cutOff(cluster, device)
+  expect(await storedText(cluster, device, later)).toBe('text')
 })
 
 describe('a log of 0.2.0', () => {

@@ -6,8 +6,14 @@
  * and calls `review` after each change. A list is *ready* once the disk has all of it, and the
  * device's ticket has the *grant* (the permission) to read it. A list that does not fit on the disk
  * is *given up*.
+ *
+ * The text of a Yjs document is not in its entry, but in a further list, its *log*. So a list of
+ * documents has a `FetchedList` for each log, and is ready only when those are.
  */
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { logOf } from '../../../dynamo/core/document-log.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
+import { offlineListsMax } from '../../../dynamo/core/limits.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
 import { textOf } from '../../support/text.ts'
 import { ChangeFlag } from './change-flag.ts'
@@ -36,6 +42,8 @@ export class FetchedList {
   #watch: ListWatch | undefined
   #error: StoreError | undefined
   #refetches = 0
+  /** By the names of their documents. */
+  readonly #logs = new Map<string, FetchedList>()
   /**
    * Once the cache has the whole list, it stores a row that says so. This field tells whether that
    * row has reached the disk.
@@ -59,7 +67,14 @@ export class FetchedList {
   get isReady(): boolean {
     const isGranted =
       this.#dependencies.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
-    return this.#completenessRow === 'on the disk' && isGranted
+    const hasLogs = [...this.#logs.values()].every(log => log.isReady)
+    return this.#completenessRow === 'on the disk' && isGranted && hasLogs
+  }
+
+  /** What the list and its logs take in the cache. */
+  get bytes(): number {
+    const own = this.#dependencies.peer.view.cache.bytesOf(this.list)
+    return [...this.#logs.values()].reduce((bytes, log) => bytes + log.bytes, own)
   }
 
   /** True while the cache has the whole list, but has not finished writing it to the disk. */
@@ -70,16 +85,20 @@ export class FetchedList {
   get status(): OfflineListStatus {
     const kept = this.#dependencies.peer.view.cache.items(this.list).size
     const watched = this.#watch?.followsWholeList === true ? this.#watch.watched : undefined
+    const logs = [...this.#logs.values()]
+    const error = this.#error ?? logs.find(log => log.#error)?.status.error
+    const isLive = [this, ...logs].every(each => each.#watch?.isLive === true)
     return {
       list: textOf(this.list),
       isReady: this.isReady,
-      isCurrent: this.#watch?.isLive === true && watched !== undefined,
+      isCurrent: isLive && watched !== undefined,
       entries: watched?.visibleCount ?? kept,
-      error: this.#error && { code: this.#error.code, message: this.#error.message }
+      error: error && { code: error.code, message: error.message }
     }
   }
 
   start(): void {
+    for (const log of this.#logs.values()) log.start()
     if (this.#following !== undefined) return
     this.#following = new AbortController()
     this.#error = undefined
@@ -95,6 +114,14 @@ export class FetchedList {
   stop(): void {
     this.#following?.abort()
     this.#watch = undefined
+    for (const log of this.#logs.values()) log.stop()
+  }
+
+  /** Lets the cache evict a list that is no longer fetched, and its logs. */
+  release(): void {
+    this.#dependencies.peer.view.cache.release(toMapKey(this.list))
+    for (const log of this.#logs.values()) log.release()
+    this.#logs.clear()
   }
 
   /** Stops fetching a list that does not fit, and tells the application. */
@@ -115,6 +142,32 @@ export class FetchedList {
    * list is now fetched again. After `refetchesMax` such losses in a row, it is given up instead.
    */
   review(): boolean {
+    this.#followLogs()
+    return [this, ...this.#logs.values()].filter(each => each.#reviewItems()).length > 0
+  }
+
+  #followLogs(): void {
+    const documents = this.#watch?.watched.documents
+    if (documents === undefined) return
+    if (documents.size > offlineListsMax)
+      return this.giveUp(`it has more than ${offlineListsMax} documents`)
+    for (const [name, log] of this.#logs) {
+      if (documents.has(name)) continue
+      log.stop()
+      log.release()
+      this.#logs.delete(name)
+    }
+    for (const name of documents) {
+      if (this.#logs.has(name)) continue
+      const log = new FetchedList(this.#dependencies, logOf(fromMapKey(name)))
+      // After a reload the disk has the log already, and the list must not look unready for a moment.
+      if (log.#isWhole) log.#completenessRow = 'on the disk'
+      this.#logs.set(name, log)
+      log.start()
+    }
+  }
+
+  #reviewItems(): boolean {
     if (!this.isFollowed || !this.#isWhole) this.#completenessRow = 'nowhere'
     else if (this.#completenessRow === 'nowhere') void this.#awaitCompletenessRow()
     if (this.#watch?.hasLostCopies !== true) return false

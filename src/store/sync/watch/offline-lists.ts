@@ -8,9 +8,11 @@
  * named, but are no longer fetched (`isFollowed` is false). `#review` decides that after each
  * change, and tells the tabs how far the lists are.
  */
-import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { documentOf, isLogName } from '../../../dynamo/core/document-log.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { offlineListsMax } from '../../../dynamo/core/limits.ts'
+import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { Mutex } from '../../support/mutex.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { reasonOf, textOf } from '../../support/text.ts'
@@ -110,7 +112,7 @@ export class OfflineLists {
       if (wanted.has(name)) continue
       list.stop()
       this.#lists.delete(name)
-      cache.release(name)
+      list.release()
     }
     for (const [name, list] of wanted) {
       const fetched = this.#lists.get(name) ?? new FetchedList(this.#dependencies, list)
@@ -118,8 +120,19 @@ export class OfflineLists {
       fetched.start()
     }
     // This keeps the cache from evicting the items of these lists. `cache.release` undoes that.
-    cache.need({ offlineLists: { has: name => this.#lists.get(name)?.isFollowed === true } })
+    const has = (name: string): boolean =>
+      (this.#lists.get(name) ?? this.#listWithLog(name))?.isFollowed === true
+    cache.need({ offlineLists: { has } })
     this.#review()
+  }
+
+  /** Goes by the name alone, so that a log is safe after a reload, before its list is loaded. */
+  #listWithLog(name: string): FetchedList | undefined {
+    const key = isLogName(name)
+      ? documentOf(itemKey(fromMapKey(name), Uint8Array.of(0)))
+      : undefined
+    const list = key && partsOf(key)?.[0]
+    return list && this.#lists.get(toMapKey(list))
   }
 
   readonly #reviewSoon = (): void => {
@@ -151,7 +164,7 @@ export class OfflineLists {
     const storage = run.storage.status()
     if (hasLost && storage.bytesMax !== undefined)
       cache.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))
-    for (const [name, { isFollowed }] of this.#lists) if (!isFollowed) cache.release(name)
+    for (const list of lists) if (!list.isFollowed) list.release()
     cache.evictOverLimit()
     // No first update is sent while the cache is still writing a complete list to the disk. That
     // list is not ready yet, so the page would show "ready for offline" as off for a moment after a
@@ -168,16 +181,14 @@ export class OfflineLists {
    * up last, so that asking for a new list does not cost the user one that she has.
    */
   #makeFit(bytesMax: number): void {
-    const { cache } = this.#peer.view
     let bytes = this.#bytes()
     if (bytes <= bytesMax) return
     const lists = this.#followed().sort(
-      (a, b) =>
-        Number(a.isReady) - Number(b.isReady) || cache.bytesOf(b.list) - cache.bytesOf(a.list)
+      (a, b) => Number(a.isReady) - Number(b.isReady) || b.bytes - a.bytes
     )
     for (const each of lists) {
       if (bytes <= bytesMax) return
-      bytes -= cache.bytesOf(each.list)
+      bytes -= each.bytes
       each.giveUp(`the offline lists need more than the ${bytesMax} bytes that they may take`)
     }
   }
@@ -187,7 +198,6 @@ export class OfflineLists {
   }
 
   #bytes(): number {
-    const { cache } = this.#peer.view
-    return this.#followed().reduce((bytes, { list }) => bytes + cache.bytesOf(list), 0)
+    return this.#followed().reduce((bytes, list) => bytes + list.bytes, 0)
   }
 }

@@ -15,6 +15,7 @@
  *   brings their changes. A followed span is also loaded and complete.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { listIn } from '../../../dynamo/core/document-manifest.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { boundsOf, endedBefore, intersection, withComplete, withSpan } from '../local/span-sets.ts'
 import { isIn, type Span } from '../local/spans.ts'
@@ -33,6 +34,8 @@ export interface MissingSpan {
 export class WatchedList {
   readonly list: Uint8Array
   readonly items: WatchedItems
+  /** The names of the items that are Yjs documents, whose text is in a list of its own. */
+  readonly documents: Set<string> = new Set()
 
   /** The spans whose items need no further read from this device's disk. */
   loaded: readonly Span[] = []
@@ -63,6 +66,8 @@ export class WatchedList {
       mismatchChanged,
       changed: (name, shown) => {
         this.#visible.set(name, hasValue(shown) || undefined)
+        if (shown.siblings.some(({ value }) => value && listIn(value))) this.documents.add(name)
+        else this.documents.delete(name)
         changed(name, shown)
       }
     })
@@ -169,6 +174,7 @@ export class WatchedList {
     const stays = (name: string): boolean => spans.some(span => isIn(span, name))
     for (const name of this.items.all.keys()) if (!stays(name)) this.items.drop(name)
     this.#visible.removeAll((_, name) => !stays(name))
+    for (const name of this.documents) if (!stays(name)) this.documents.delete(name)
     this.loaded = intersection(this.loaded, spans)
     this.complete = eachWithin(this.complete, spans)
     this.followed = intersection(this.followed, spans)
