@@ -46,6 +46,8 @@ export type PathOf = (group: unknown) => (stored: Pick<Row, 'bytes' | 'hash'>) =
 
 export interface FileQueueDependencies {
   readonly pathOf: PathOf
+  /** True if the entries of this group are encrypted, so that its files should be too. */
+  readonly isEncrypted: (group: string) => boolean
   readonly fileBytesMax: number
   readonly rows: RowCache
   readonly cache: Cache
@@ -75,7 +77,8 @@ export class FileQueue {
 
   async add(group: unknown, blob: Blob, options: unknown): Promise<FileReference> {
     const reader = new OptionReader('add options', options, ['encrypt'])
-    const key = reader.boolean('encrypt', false) ? randomHex(32) : undefined
+    const isSecret = typeof group === 'string' && this.#dependencies.isEncrypted(group)
+    const key = reader.boolean('encrypt', isSecret) ? randomHex(32) : undefined
     reader.finish()
     if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
       throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')

@@ -17,6 +17,7 @@
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Peer } from '../store/api/peer.ts'
+import { hooksOf } from '../store/extension/hooks.ts'
 import { cell, until, type Live } from '../store/support/live.ts'
 import { OptionReader } from '../store/support/option-reader.ts'
 import { pause } from '../store/support/pause.ts'
@@ -162,7 +163,9 @@ class DeviceFiles implements Files {
     this.#fetcher = fetcher
     const reconciler = catalog && new Reconciler({ ...shared, catalog })
     this.#reconciler = reconciler
-    this.#queue = new FileQueue({ ...shared, fetcher, pathOf })
+    const isEncrypted = (list: string): boolean =>
+      hooksOf(settings.peer ?? {}).isEncrypted?.(list) === true
+    this.#queue = new FileQueue({ ...shared, fetcher, pathOf, isEncrypted })
     this.#sender = new Sender({ ...shared, device, reconciler, peer: settings.peer })
     const { peer } = settings
     this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined

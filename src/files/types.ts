@@ -90,9 +90,10 @@ export interface Files {
    * in which the user's role has the access `'own'`, and send the reference in the action. Every
    * member whose role may read that collection can open those files.
    *
-   * With `encrypt`, the file is encrypted with AES-256-GCM and a random key, which is part of the
-   * reference. So keep the reference in an encrypted collection. The server then sees only the
-   * user, the group and the size.
+   * The file is encrypted if `group` is the list of an encrypted collection of the `peer`, or of its
+   * model. The option `encrypt` overrides that. The cipher is AES-256-GCM with a random key, which
+   * is part of the reference. The server then sees only the user, the group and the size, unless
+   * you put the reference into an entry that is not encrypted.
    *
    * @example const photo = await files.add('board:42', new Blob(['…']), { encrypt: true })
    */
@@ -131,7 +132,7 @@ export interface Files {
   /**
    * Copies a file to a group, and resolves to the reference of the copy, also offline. The storage
    * makes the copy later, without the bytes passing through this device. The copy is a file of its
-   * own, and counts as the copying user's.
+   * own, and counts as the copying user's. It is encrypted only if its source is.
    *
    * When you move an entry to another team, copy its photo, and put the new reference into the
    * entry with the move's option `change`. Do not delete the old photo then, because a concurrent

@@ -9,6 +9,7 @@ import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { hooksOf } from '../../store/extension/hooks.ts'
 import { listOf, userGroup } from './ids.ts'
 import { checkedRules, type AppRules } from './rules.ts'
 import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model.ts'
@@ -44,6 +45,12 @@ export function collectionsOf<Rules extends AppRules & { readonly collections: o
 
 export function openModel(collections: CheckedModel['collections'], peer: Peer): OpenModel {
   const scopes = new RecentMap<string, object>(scopesMax)
+  // A page may add a file to an encrypted list before it has opened that list with its keys.
+  const hooks = hooksOf(peer)
+  const { isEncrypted } = hooks
+  hooks.isEncrypted = list =>
+    collections.get(list.split(':')[0] ?? '')?.encrypted !== undefined ||
+    isEncrypted?.(list) === true
 
   /**
    * Returns an object with a lazy getter for each collection, so that a page with 100 teams opens

@@ -25,6 +25,8 @@ export interface PeerHooks extends WriteCheck, UserLimit {
 
   // The store sets these, and the app reads them.
 
+  /** True if this tab has opened the list, or its collection, as `encrypted`. A model adds its own. */
+  isEncrypted?: (list: string) => boolean
   /** Is absent in a peer that tabs share, because its engine may run in another tab. */
   engine?: EngineView
   /**

@@ -165,6 +165,7 @@ export class PublicPeer extends EventTarget implements Peer {
       mustRun: () => engineLink.mustRun()
     })
     this.#internals = { ...shared, collections, edits }
+    engineLink.options.hooks.isEncrypted = list => collections.isEncrypted(list)
     // Not enumerable, so that a logged peer does not print it.
     Object.defineProperty(this, hooksKey, { value: engineLink.options.hooks, configurable: true })
     engineLink.attach(this)

@@ -169,6 +169,11 @@ export class Collections {
     return found as Definition | undefined
   }
 
+  isEncrypted(list: string): boolean {
+    const { of, codec = of }: { of?: unknown; codec?: unknown } = this.definitionOf(list) ?? {}
+    return isEncrypted(codec)
+  }
+
   /** Adds the collection's encryption and its check to the `inner` formats. */
   formats<Value>(
     list: string,

@@ -47,8 +47,8 @@ const KEY_ID = /^[\w.-]{1,32}$/
  * without encryption. The entry's other siblings stay readable. A `put`, `update` or `delete` that
  * would replace such a value is refused, because another member may be able to read it.
  *
- * Throws `ERR_OPTIONS` for bad keys. The cipher is XChaCha20-Poly1305 from `@noble/ciphers`. Files
- * have an option of their own.
+ * Throws `ERR_OPTIONS` for bad keys. The cipher is XChaCha20-Poly1305 from `@noble/ciphers`. A file
+ * that `files.add` adds to such a collection's list is encrypted too.
  *
  * @example peer.collection('notes', { of: encrypted(record({ title: text() }), [{ id: '2026', key }]) })
  */

@@ -1,12 +1,13 @@
 /** Files and actions as parts of their peer: one order, and one sign-out. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { PageActions } from '../../../../src/app/actions/page.ts'
 import { actionsOf, defineAction, refuse, serveActions } from '../../../../src/entry/actions.ts'
 import { openFiles, type FileReference } from '../../../../src/entry/nodejs-files.ts'
-import { text } from '../../../../src/entry/public.ts'
+import { encrypted, text } from '../../../../src/entry/public.ts'
+import { collectionsOf, defineModel } from '../../../../src/entry/teams.ts'
 import { testCluster } from '../../../../src/entry/testing.ts'
 import { senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { realEnvironment } from '../../../../src/store/support/environment.ts'
@@ -64,6 +65,30 @@ test('a file for a wrong group is refused before it is read', async () => {
   const reads = (['slice', 'stream', 'arrayBuffer'] as const).map(name => vi.spyOn(video, name))
   await expect(files.add('', video)).rejects.toMatchObject(code('ERR_OPTIONS'))
   for (const read of reads) expect(read).not.toHaveBeenCalled()
+})
+
+test('the file of an encrypted collection is encrypted, unless the call says otherwise', async () => {
+  const { peer, files, stored } = await phone()
+  const keys = [{ id: 'a', key: new Uint8Array(32).fill(1) }]
+  const { list } = peer.collection('board', { of: encrypted(text(), keys) }).in('1')
+  const scan = new Blob(['a broken rib'])
+  // No scope but the first has been opened.
+  const secrets = [await files.add(list, scan), await files.add('board:2', scan)]
+  await sent(files)
+  expect(stored().map(file => readFileSync(file).includes('rib'))).toEqual([false, false])
+  for (const secret of secrets) expect(await (await files.get(secret)).text()).toBe('a broken rib')
+
+  expect(await files.add(list, scan, { encrypt: false })).not.toHaveProperty('key')
+  const open = peer.collection('boards', { of: text() })
+  expect(await files.add(open.list, scan)).not.toHaveProperty('key')
+})
+
+test('a model says which files are encrypted, before their collection has its keys', async () => {
+  const { peer, files } = await phone()
+  const collections = { scans: { of: text(), encrypted }, logos: { of: text() } }
+  collectionsOf(peer, defineModel({ collections, roles: { boss: { members: 'manage' } } }))
+  expect(await files.add('scans:firm', blobOf(10))).toHaveProperty('key')
+  expect(await files.add('logos:firm', blobOf(10))).not.toHaveProperty('key')
 })
 
 test('an action waits for the file before it, and one that waits for no file does not', async () => {
