@@ -26,6 +26,7 @@ import {
   type Row
 } from './device.ts'
 import type { Fetcher } from './fetcher.ts'
+import { withoutLocation } from './photo-location.ts'
 import type { RowCache } from './row-cache.ts'
 import { encrypt, hashOf, randomHex, storedBytes } from './chunks.ts'
 import {
@@ -76,15 +77,17 @@ export class FileQueue {
   }
 
   async add(group: unknown, blob: Blob, options: unknown): Promise<FileReference> {
-    const reader = new OptionReader('add options', options, ['encrypt'])
+    const reader = new OptionReader('add options', options, ['encrypt', 'keepLocation'])
     const isSecret = typeof group === 'string' && this.#dependencies.isEncrypted(group)
     const key = reader.boolean('encrypt', isSecret) ? randomHex(32) : undefined
+    const keepsLocation = reader.boolean('keepLocation', false)
     reader.finish()
     if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
       throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
     mustFit(blob.size, this.#dependencies.fileBytesMax)
     const pathOf = this.#dependencies.pathOf(group)
-    const stored = key === undefined ? blob : await encrypt(blob, key)
+    const plain = keepsLocation ? blob : await withoutLocation(blob)
+    const stored = key === undefined ? plain : await encrypt(plain, key)
     const hash = await hashOf(stored)
     const path = pathOf({ bytes: stored.size, hash })
     await this.enqueue({ path, hash }, stored)

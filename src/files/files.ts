@@ -214,7 +214,7 @@ class DeviceFiles implements Files {
     this.#sender.wake()
   }
 
-  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference> {
+  add(group: string, blob: Blob, options?: Parameters<Files['add']>[2]): Promise<FileReference> {
     return this.#enqueuing(() => this.#queue.add(group, blob, options))
   }
 

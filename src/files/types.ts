@@ -95,9 +95,16 @@ export interface Files {
    * is part of the reference. The server then sees only the user, the group and the size, unless
    * you put the reference into an entry that is not encrypted.
    *
+   * A JPEG loses the GPS position in its Exif and XMP. Its picture, its orientation and its other
+   * metadata stay. `keepLocation: true` stores the bytes exactly.
+   *
    * @example const photo = await files.add('board:42', new Blob(['…']), { encrypt: true })
    */
-  add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference>
+  add(
+    group: string,
+    blob: Blob,
+    options?: { readonly encrypt?: boolean; readonly keepLocation?: boolean }
+  ): Promise<FileReference>
   /**
    * The bytes, from this device or else from the storage. Throws `ERR_NOT_FOUND` if they are not
    * uploaded yet or, with `details.isDeleted`, are deleted. Also throws `ERR_NETWORK`,

@@ -82,7 +82,8 @@ export class RunningFiles {
     this.#sweeper = this.#newSweeper()
     const files = async (): Promise<Files> => (await this.#open()).files
     this.calls = {
-      add: blob => this.#whileAdding(opened => opened.files.add('group', blob, { encrypt: true })),
+      add: (blob, options) =>
+        this.#whileAdding(opened => opened.files.add('group', blob, { ...options, encrypt: true })),
       get: async (file, options) => (await files()).get(file, options),
       live: file => this.#live(file),
       keep: async (file, options) => (await files()).keep(file, options),

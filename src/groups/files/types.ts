@@ -79,13 +79,13 @@ export interface GroupFiles extends Pick<
 > {
   /**
    * Encrypts a file, and resolves when it is on this device's disk, also offline. The upload follows.
-   * Put the reference into an entry.
+   * Put the reference into an entry. A JPEG loses its GPS position, unless `keepLocation` is true.
    *
    * @throws StoreError `ERR_READ_ONLY` for a viewer, `ERR_VALUE_TOO_LARGE`, and `ERR_QUOTA` if the
    * device's disk is full
    * @example const receipt = await groups.files.of(peer).add(new Blob(['…'], { type: 'image/jpeg' }))
    */
-  add(blob: Blob): Promise<FileReference>
+  add(blob: Blob, options?: { readonly keepLocation?: boolean }): Promise<FileReference>
   /**
    * Says whether the group would lose anything if you switched `relay` off. It first copies what it
    * can from there to the group's other relays. Whatever it cannot check counts as missing.

@@ -1,4 +1,5 @@
 /** A photo that has lost to a concurrent one can still be chosen, so a group keeps its file. */
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { httpAlbum } from '../../../src/adapters/mailbox/http-album.ts'
@@ -134,4 +135,16 @@ test('a backup that would lack a photo fails, unless that is allowed', async () 
   lost.push(await stranger.files.add(new Blob(['Only the stranger has this'])))
   await expect(ada.files.export()).rejects.toMatchObject({ code: 'ERR_BACKUP_INCOMPLETE' })
   expect((await ada.files.export({ allowIncomplete: true })).missing).toEqual(lost)
+})
+
+test("a group's photo loses its position, and a backup keeps one that was asked for", async () => {
+  const photo = new Blob([readFileSync(join(import.meta.dirname, '../app/files/big-endian.jpg'))])
+  const added: FileReference[] = []
+  const ada = await device(async () => added)
+  added.push(await ada.files.add(photo), await ada.files.add(photo, { keepLocation: true }))
+  await ada.peer.collection('receipts', { of: text() }).put('taxi', JSON.stringify(added))
+  const restored = await device(async () => added, ada.invite)
+  await restored.files.import((await ada.files.export()).backup, { stale: 'merge' })
+  const texts = await Promise.all(added.map(async file => (await restored.files.get(file)).text()))
+  expect(texts.map(bytes => bytes.includes('GPSLatitude'))).toEqual([false, true])
 })

@@ -1,0 +1,133 @@
+/**
+ * Removes the GPS position from a JPEG. A camera records where each photo was taken, so Ada's photo
+ * of her cat would give her home address to everybody who may see it.
+ *
+ * A JPEG keeps its metadata in *segments* of up to 64 KiB. Two kinds can have a position: Exif,
+ * which is binary, and XMP, which is XML. The position is overwritten in place. So the picture is
+ * not encoded again, and the file keeps its size, its inner offsets and its orientation.
+ *
+ * The whole file is searched for such segments, because a phone appends further JPEGs with metadata
+ * of their own, such as a preview. A picture's compressed data never contains a segment's marker.
+ */
+import { chunkBytes } from './chunks.ts'
+
+/** The marker `FF E1`, and then the segment's length, which counts itself but not the marker. */
+const headerBytes = 4
+const segmentBytesMax = 2 + 0xffff
+const exifSignature = 'Exif\0\0'
+/** The signatures of XMP, and of the segments in which a long XMP goes on, both begin like this. */
+const xmpSignature = 'http://ns.adobe.com/x'
+
+/** Gives one character for each byte, so an index into the text is an offset into the bytes. */
+const latin1 = (bytes: Uint8Array): string => new TextDecoder('latin1').decode(bytes)
+
+/** The offsets of the first byte to overwrite, and of the first byte after them. */
+type Span = readonly [start: number, end: number]
+
+/** Returns `blob` itself if it is no JPEG, or has no position that can be read. */
+export async function withoutLocation(blob: Blob): Promise<Blob> {
+  const read = async (start: number, bytes: number): Promise<Uint8Array<ArrayBuffer>> =>
+    new Uint8Array(await blob.slice(start, start + bytes).arrayBuffer())
+  if (latin1(await read(0, 3)) !== '\xff\xd8\xff') return blob
+  const parts: Blob[] = []
+  let copiedTo = 0
+  for (let start = 0; start < blob.size; start += chunkBytes) {
+    // Chunks overlap, so that each has the whole of every segment that begins in it.
+    const chunk = await read(start, chunkBytes + segmentBytesMax)
+    for (const [from, to] of segmentsIn(chunk, Math.max(0, copiedTo - start))) {
+      if (!blankPosition(chunk.subarray(from, to))) continue
+      parts.push(blob.slice(copiedTo, start + from), new Blob([chunk.subarray(from, to)]))
+      copiedTo = start + to
+    }
+  }
+  if (parts.length === 0) return blob
+  return new Blob([...parts, blob.slice(copiedTo)], { type: blob.type })
+}
+
+/** Yields the content of each whole segment of Exif or XMP that begins in this chunk. */
+function* segmentsIn(chunk: Uint8Array, start: number): Generator<Span> {
+  for (let at = chunk.indexOf(0xff, start); at >= 0 && at < chunkBytes;) {
+    let next = at + 1
+    if (chunk[at + 1] === 0xe1) {
+      const end = at + 2 + (chunk[at + 2] ?? 0) * 256 + (chunk[at + 3] ?? 0)
+      if (end <= chunk.length && kindOf(chunk.subarray(at + headerBytes, end)) !== undefined) {
+        yield [at + headerBytes, end]
+        next = end
+      }
+    }
+    at = chunk.indexOf(0xff, next)
+  }
+}
+
+function kindOf(segment: Uint8Array): 'exif' | 'xmp' | undefined {
+  const head = latin1(segment.subarray(0, xmpSignature.length))
+  if (head.startsWith(exifSignature)) return 'exif'
+  return head === xmpSignature ? 'xmp' : undefined
+}
+
+/** Overwrites the position in a segment, with zeros or with spaces. Returns false if it has none. */
+function blankPosition(segment: Uint8Array): boolean {
+  const isExif = kindOf(segment) === 'exif'
+  const content = isExif ? segment.subarray(exifSignature.length) : segment
+  const spans = isExif ? positionInExif(content) : positionInXmp(content)
+  for (const [start, end] of spans) content.fill(isExif ? 0 : 0x20, start, end)
+  return spans.length > 0
+}
+
+const entryBytes = 12
+const gpsDirectoryTag = 0x8825
+const gpsTagMax = 0x1f
+/** The size of one value, by the number of its type. */
+const bytesOfType = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8]
+
+/**
+ * Exif has the format of TIFF. A *directory* is a count, and then that many entries. An entry has a
+ * tag, a type, a number of values, and either four bytes of values or the offset of more. An entry
+ * of the first directory points to the GPS directory, which is a valid empty one once it is zeroed.
+ */
+function positionInExif(tiff: Uint8Array): Span[] {
+  const byteOrder = latin1(tiff.subarray(0, 2))
+  if (tiff.length < 8 || (byteOrder !== 'II' && byteOrder !== 'MM')) return []
+  const view = new DataView(tiff.buffer, tiff.byteOffset, tiff.length)
+  const uint16 = (at: number): number => view.getUint16(at, byteOrder === 'II')
+  const uint32 = (at: number): number => view.getUint32(at, byteOrder === 'II')
+  /** The offsets of a directory's entries. A directory that leaves the segment has none. */
+  const entriesAt = (at: number): number[] => {
+    const count = at + 2 <= tiff.length ? uint16(at) : 0
+    if (at + 2 + count * entryBytes > tiff.length) return []
+    return Array.from({ length: count }, (_, index) => at + 2 + index * entryBytes)
+  }
+  const firstAt = uint32(4)
+  const first = entriesAt(firstAt)
+  const pointer = first.find(entry => uint16(entry) === gpsDirectoryTag)
+  if (pointer === undefined) return []
+  const gpsAt = uint32(pointer + 8)
+  const entries = entriesAt(gpsAt)
+  // A damaged pointer leads to other data, which must stay.
+  if (!entries.some(entry => uint16(entry) <= gpsTagMax)) return []
+  const values = entries.flatMap((entry): Span[] => {
+    const bytes = (bytesOfType[uint16(entry + 2)] ?? 0) * uint32(entry + 4)
+    return bytes > 4 ? [[uint32(entry + 8), uint32(entry + 8) + bytes]] : []
+  })
+  const directory: Span = [gpsAt, gpsAt + 2 + entries.length * entryBytes]
+  // A damaged offset must not cost the header or the first directory, which has the orientation.
+  const firstEnd = firstAt + 2 + first.length * entryBytes
+  return [directory, ...values].filter(
+    ([start, end]) => start >= 8 && end <= tiff.length && (end <= firstAt || start >= firstEnd)
+  )
+}
+
+/** Such as `exif:GPSLatitude`, or a drone's `drone-dji:Latitude`. */
+const propertyName = String.raw`(?!xmlns:)[\w-]+:(?:gps\w*|latitude|longitude)`
+/** XMP may write a property as an attribute or as an element. */
+const POSITION = new RegExp(
+  String.raw`\s${propertyName}\s*=\s*(?:"[^"<]*"|'[^'<]*')|<(${propertyName})(?:\s[^<>]*)?>[^<]*</\1\s*>`,
+  'gi'
+)
+
+function positionInXmp(xmp: Uint8Array): Span[] {
+  return Array.from(latin1(xmp).matchAll(POSITION), ({ index, 0: found }) => [
+    index,
+    index + found.length
+  ])
+}
