@@ -49,7 +49,8 @@ import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
 import { problemOf, waitsForOthers, FileQueue, type PathOf } from './file-queue.ts'
 
-export interface Settings extends Pick<FilesOptions, 'storage' | 'peer'> {
+export interface Settings extends Pick<FilesOptions, 'storage'> {
+  readonly peer?: NonNullable<FilesOptions['peer']> | undefined
   readonly fileBytesMax: number
   readonly cacheBytesMax: number
 }

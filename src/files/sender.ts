@@ -64,7 +64,7 @@ export interface SenderDependencies {
    */
   readonly reconciler: Reconciler | undefined
   readonly deletions: Deletions
-  readonly peer: FilesOptions['peer']
+  readonly peer: NonNullable<FilesOptions['peer']> | undefined
   readonly closed: AbortSignal
   readonly announce: (message: TabMessage) => void
 }

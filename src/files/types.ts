@@ -16,9 +16,12 @@ export interface FilesOptions {
   /**
    * Makes the files a part of this peer: its actions wait for them, and its sign-out counts and
    * deletes them. An upload waits up to 30 seconds for the peer's unsent writes.
+   *
+   * A page that has called `createPeer` must give this option, or gets `ERR_OPTIONS`. With `null`,
+   * the files outlast the peer's sign-out, until you call `files.forget()`.
    * @default none
    */
-  readonly peer?: Peer | Pick<Peer, 'sync'> | undefined
+  readonly peer?: Peer | Pick<Peer, 'sync'> | null | undefined
   /** Gives headers for each request to the handler, such as a token. @default only cookies */
   readonly headers?: (() => Record<string, string> | Promise<Record<string, string>>) | undefined
   /** The largest file that `add` takes and `get` downloads. @default 1 GiB */

@@ -3,6 +3,7 @@ import { deleteDB, openDB } from 'idb'
 import { createElement } from 'react'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { createPeer } from '../../src/entry/browser.ts'
 import { useFile, type ShownFile } from '../../src/entry/files-react.ts'
 import { openFiles, type Files } from '../../src/entry/files.ts'
 import { until } from '../setup/until.ts'
@@ -12,6 +13,7 @@ async function open(storage: string): Promise<Files> {
     storage,
     url: '/files',
     user: 'ada',
+    peer: null,
     headers: () => Promise.reject(new Error('offline'))
   })
   onTestFinished(() => files.close())
@@ -177,4 +179,18 @@ test('useFile gives a URL, and releases it', async () => {
   expect(await (await fetch(url)).text()).toBe('hello')
   root.unmount()
   await expect(fetch(url)).rejects.toThrow()
+})
+
+test('a page with a peer cannot open files that its sign-out would miss', async () => {
+  const options = { storage: crypto.randomUUID(), url: '/files', user: 'ada' }
+  const refused = openFiles(options).catch((error: unknown) => error)
+  const peer = await createPeer({ cluster: 'photos', storage: 'memory' })
+  onTestFinished(() => peer.stop({ discard: true }))
+  expect(await refused).toMatchObject({
+    code: 'ERR_OPTIONS',
+    message: expect.stringContaining('peer: null')
+  })
+  const apart = await open(options.storage)
+  expect(peer.parts().snapshot()).toEqual([])
+  await apart.forget()
 })

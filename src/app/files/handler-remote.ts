@@ -347,7 +347,7 @@ export class HandlerRemote implements Remote, Catalog {
   readonly #request: typeof withIdleTimeout = (ended, request) =>
     withIdleTimeout(ended, request).catch(async (error: unknown) => {
       const { peer } = this.#options
-      const listener = peer && failureListeners.get(peer)
+      const listener = peer ? failureListeners.get(peer) : undefined
       throw listener !== undefined && isStoreError(error) ? await listener(error) : error
     })
 }

@@ -3,6 +3,7 @@
  * queue and cache (`src/files/`), and connects them to the app's HTTP routes for files
  * (`server/handler.ts`).
  */
+import { StoreError } from '../../dynamo/core/errors.ts'
 import { randomHex } from '../../files/chunks.ts'
 import type { Device, OpenDevice } from '../../files/device.ts'
 import type { PathOf } from '../../files/file-queue.ts'
@@ -11,17 +12,34 @@ import { segmentOf, segmentOfUser } from '../../files/reference.ts'
 import type { Files, FilesOptions } from '../../files/types.ts'
 import { checkBrowser } from '../../store/support/browser-check.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
+import { thisPage } from '../../store/support/this-page.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
 import { HandlerRemote } from './handler-remote.ts'
 
 export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
   checkBrowser()
   const settings = settingsOf(options)
+  if (options.peer === undefined) await mustHaveNoPeer()
   const destinationOf = (device: Device): Destination => ({
     remote: new HandlerRemote(settings, device.put),
     pathOf: randomPaths(settings.user)
   })
   return (await openDeviceFiles(openDevice, settings, destinationOf)).files
+}
+
+/**
+ * A sign-out deletes only the files that are a part of its peer. Without the option `peer`, Ada's
+ * photos would stay in the browser that Ben uses next.
+ */
+async function mustHaveNoPeer(): Promise<void> {
+  // This lets the page call `createPeer` first, as in `Promise.all([openFiles(…), createPeer(…)])`.
+  await Promise.resolve()
+  if (thisPage.hasPeer)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'This page has a peer. Give it to openFiles as the option peer, so that a sign-out deletes ' +
+        'the files too. To keep the files apart from it, pass peer: null.'
+    )
 }
 
 /**
@@ -41,7 +59,8 @@ function settingsOf(options: FilesOptions): FilesOptions & Settings {
   const names = ['storage', 'url', 'user', 'peer', 'headers', 'fileBytesMax', 'cacheBytesMax']
   const reader = new OptionReader('openFiles options', options, names)
   for (const name of ['storage', 'url', 'user']) reader.text(name, '', 4096, reader.get(name) ?? '')
-  if (reader.get('peer') !== undefined && reader.parts('peer', ['sync']) === undefined)
+  const peer = options?.peer ?? undefined
+  if (peer !== undefined && reader.parts('peer', ['sync']) === undefined)
     reader.problem('ERR_OPTIONS', 'peer must be a peer')
   if (!['undefined', 'function'].includes(typeof reader.get('headers')))
     reader.problem('ERR_OPTIONS', 'headers must be a function')
@@ -49,5 +68,5 @@ function settingsOf(options: FilesOptions): FilesOptions & Settings {
   const cacheBytesMax = reader.integer('cacheBytesMax', 2 ** 28, 0, Number.MAX_SAFE_INTEGER)
   reader.finish()
   mustBeUser(options.user)
-  return { ...options, fileBytesMax, cacheBytesMax }
+  return { ...options, peer, fileBytesMax, cacheBytesMax }
 }

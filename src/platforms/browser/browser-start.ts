@@ -27,6 +27,7 @@ import type * as Mailboxes from '../mailboxes.ts'
 import type * as Secret from './browser-secret.ts'
 import { warnOfUnsavedEdits } from './unsaved-warning.ts'
 import { checkBrowser } from '../../store/support/browser-check.ts'
+import { thisPage } from '../../store/support/this-page.ts'
 
 /** The parts of the code that a page may fetch later. */
 export interface Scripts {
@@ -45,6 +46,7 @@ async function memberWithMailboxes(scripts: Scripts): ReturnType<Engine.LoadMemb
 
 export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts): Promise<Peer> {
   checkBrowser()
+  thisPage.hasPeer = true
   // jsdom has no `isSecureContext`, and is let through, because a peer in memory works there.
   if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
     throw new StoreError(

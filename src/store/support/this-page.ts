@@ -1,0 +1,5 @@
+/** What one entry point of a page must know of another, without loading that one's code. */
+export const thisPage = {
+  /** True once the page has called `createPeer`. */
+  hasPeer: false
+}
