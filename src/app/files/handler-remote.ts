@@ -375,7 +375,9 @@ async function withIdleTimeout<Result>(
   } catch (cause) {
     if (isStoreError(cause)) throw cause
     if (ended.aborted) throw new StoreError('ERR_ABORTED', 'The request for the file was aborted.')
-    const message = 'The storage of files cannot be reached. Check the connection, url and CORS.'
+    const message =
+      'The storage of files cannot be reached. Check the connection, url and CORS, and that ' +
+      "connect-src of the page's Content-Security-Policy names the bucket, if there is one."
     throw new StoreError('ERR_NETWORK', message, { cause })
   } finally {
     clearTimeout(timer)

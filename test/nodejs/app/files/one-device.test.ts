@@ -305,3 +305,12 @@ test('forget of the files asks the peer first, and leaves the peer running', asy
   expect(await peer.forget()).toEqual({ givenUp: 0 })
   expect(peer.stopped().snapshot()?.details).toEqual({ isForgotten: true })
 })
+
+test("a storage that cannot be reached names the page's policy beside CORS", async () => {
+  const { open, state } = await serve()
+  state.away.add('ada')
+  const files = await open('ada')
+  await files.add('board:1', blobOf(10))
+  const { message } = await until(() => files.uploads().snapshot().error)
+  expect(message).toMatch(/CORS.*connect-src/)
+})
