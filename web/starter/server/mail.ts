@@ -19,7 +19,11 @@ const giveUpMs = 5 * 24 * 60 * minuteMs
 export const mailTimeoutMs = 40 * minuteMs
 
 const { hostname } = new URL(origin)
-const transport = smtpUrl && createTransport({ url: smtpUrl.href, greetingTimeout: 5 * minuteMs })
+// Without TLS, whoever is on the way could read the mail server's password and each reset link.
+const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/i.test(smtpUrl?.hostname ?? '')
+const requireTLS = !isLoopback && smtpUrl?.searchParams.get('requireTLS') !== 'false'
+const transport =
+  smtpUrl && createTransport({ url: smtpUrl.href, requireTLS, greetingTimeout: 5 * minuteMs })
 const from = smtpUrl?.searchParams.get('from') ?? `no-reply@${hostname}`
 
 export async function sendMail({ to, subject, text }: Mail, { jobId, dueAt, startJob }: Job) {

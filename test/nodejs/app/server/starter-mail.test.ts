@@ -59,6 +59,26 @@ test('a refused mail is dropped, or rests for minutes', async () => {
   expect(stdout.trim().split('\n')).toEqual(mails.map(mail => mail[2]))
 })
 
+test('a mail to another machine waits for TLS, unless the URL says otherwise', async () => {
+  const recipients: string[] = []
+  const smtp = new SMTPServer({
+    authOptional: true,
+    disabledCommands: ['STARTTLS'],
+    disableReverseLookup: true,
+    onRcptTo({ address }, _, done) {
+      recipients.push(address)
+      done()
+    }
+  })
+  await once(smtp.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => smtp.close())
+  // This is 127.0.0.1 in a notation that the starter does not count as its own machine.
+  const url = `smtp://[::ffff:127.0.0.1]:${(smtp.server.address() as AddressInfo).port}`
+  expect((await send(url, [['ada@a.example', 0]])).stdout).toBe('rests 30\n')
+  await send(`${url}?requireTLS=false`, [['ben@a.example', 0]])
+  expect(recipients).toEqual(['ben@a.example'])
+})
+
 test('quotes that Docker has kept around a value are named', async () => {
   await expect(send("'smtp://127.0.0.1'", [])).rejects.toThrow('SMTP_URL is in quotes')
 })
