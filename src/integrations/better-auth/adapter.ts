@@ -54,8 +54,8 @@ const config = {
  * rows stay. A new user with her first password or provider is atomic even then.
  *
  * Ids are texts and cannot change, so `generateId: 'serial'` and `generateId: false` are refused.
- * `onDelete` may be `'cascade'` or `'set null'`. Neither `'restrict'` nor `required` is enforced. A
- * row has at most 256 KiB.
+ * `onDelete` may be `'cascade'` or `'set null'`, and any other is refused. `required` is not
+ * enforced. A row has at most 256 KiB.
  *
  * @throws StoreError `ERR_OPTIONS`
  * @example const database = dynameshAdapter(mesh)

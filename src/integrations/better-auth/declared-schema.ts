@@ -1,6 +1,7 @@
 /** Finds the indexes, foreign keys and expiries in the tables that Better Auth and its plugins declare. */
 import type { BetterAuthOptions } from 'better-auth'
 import { getAuthTables } from 'better-auth/db'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Index, Reference, Schema, Table } from './schema.ts'
 
 /** Logins search by these fields, although their tables declare no index for them. */
@@ -28,9 +29,14 @@ export function schemaOf(options: BetterAuthOptions): Schema {
       const isSearched =
         unique === true || index === true || implicitIndexes[table]?.includes(name) === true
       if (name !== 'id' && (isSearched || target !== undefined)) addIndex([name], unique)
-      const onDelete = target?.onDelete ?? 'cascade'
-      // Only a foreign key by which a delete changes other rows is recorded as a reference.
-      if (target === undefined || (onDelete !== 'cascade' && onDelete !== 'set null')) continue
+      if (target === undefined) continue
+      const { onDelete = 'cascade' } = target
+      if (onDelete !== 'cascade' && onDelete !== 'set null')
+        throw new StoreError(
+          'ERR_OPTIONS',
+          `${table}.${name} has onDelete: '${onDelete}', which dynameshAdapter cannot enforce. ` +
+            "Use 'cascade' or 'set null'. To forbid a delete, throw in a hook before it."
+        )
       const to = { table: target.model, field: storedName(target.model, target.field) }
       references.push({ field: storedName(table, name), to, onDelete })
     }
