@@ -22,6 +22,9 @@ const photo = z.nullable(z.object({ path: z.string() }))
 /** With `'own'`, a user reads all entries, and changes only her own. */
 const anyMember = { takers: 'read', comments: 'own', names: 'own' } as const
 
+/** How many teams a user may found. An app for one firm has 0. */
+const foundedMax: number = 5
+
 export const model = defineModel({
   collections: {
     tasks: { of: task, schema: z.object({ title: upTo(500), photo }), history: true },
@@ -42,8 +45,11 @@ export const model = defineModel({
   },
   private: { account: 'read' },
   // Anybody may sign up, so one account gets a bounded share of the disk. Photos count too.
-  // An app for one firm needs no quota: replace all of this by `space: { foundedMax: 0 }`.
-  space: { teamBytesMax: 200_000_000, userBytesMax: 1_000_000, foundedMax: 5 }
+  // Where no stranger can found a team, the teams need no quota.
+  space:
+    foundedMax > 0
+      ? { teamBytesMax: 200_000_000, userBytesMax: 1_000_000, foundedMax }
+      : { foundedMax }
 })
 
 export type Task = ValueOf<typeof task>
