@@ -15,7 +15,7 @@ import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { getOptions, keyArgument } from '../data/requests/request-options.ts'
+import { acceptsOwnCopy, getOptions, keyArgument } from '../data/requests/request-options.ts'
 import { reason } from '../shell/terminal/named-file.ts'
 import { accessFlags, commonFlags, keyHelp, readFlags } from '../shell/invocation/shared-flags.ts'
 import { conflictLines } from '../shell/report/conflict-lines.ts'
@@ -87,7 +87,14 @@ export const getCommand: Command = {
       terminal.note(
         '(the owners of this key cannot be reached: this is what the peer keeps; others may have written since)'
       )
-    return output(invocation, terminal, key, result)
+    if (result.from === 'owners' || acceptsOwnCopy(invocation))
+      return output(invocation, terminal, key, result)
+    // A script must not take a stale copy for the current value. Nor may it be told that the key has
+    // no value, since it might then write a first one over what the owners have.
+    if (result.values.length > 0 || invocation.switch('json'))
+      await output(invocation, terminal, key, result)
+    else terminal.note(`${keyText(key)}: not in the peer's copy`)
+    return exitCode.temporary
   }
 }
 

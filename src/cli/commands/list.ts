@@ -7,7 +7,12 @@ import { accessFlags, commonFlags, listHelp, readFlags } from '../shell/invocati
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
 import { conflictsAmong, itemJson, itemLines, readableIn } from '../shell/report/item-lines.ts'
-import { getOptions, listArgument, typedKey } from '../data/requests/request-options.ts'
+import {
+  acceptsOwnCopy,
+  getOptions,
+  listArgument,
+  typedKey
+} from '../data/requests/request-options.ts'
 import { printableJson } from '../../store/support/escape.ts'
 
 export const listCommand: Command = {
@@ -86,6 +91,8 @@ export const listCommand: Command = {
         `(the owners cannot be reached: this is what the peer keeps${isWhole ? '' : ', and only a part of the list'})`
       )
     else if (isEmpty && terminal.stdoutIsTerminal) terminal.note('(no items)')
-    return exitCode.ok
+    // A script must not take a stale list for the current one, nor a part for the whole.
+    const isAnswered = !isCached || (isWhole && acceptsOwnCopy(invocation))
+    return isAnswered ? exitCode.ok : exitCode.temporary
   }
 }

@@ -83,6 +83,9 @@ export function getOptions(invocation: Invocation, terminal: Terminal): GetOptio
   return { ...requestOptions(invocation, terminal), ...(r === undefined ? {} : { r }) }
 }
 
+/** True if the caller has asked for one reply only, so that the peer's own copy is an answer. */
+export const acceptsOwnCopy = (invocation: Invocation): boolean => invocation.number('r') === 1
+
 export function putOptions(invocation: Invocation, terminal: Terminal): PutOptions {
   const w = invocation.number('w')
   const requestId = invocation.text('request-id')
