@@ -53,12 +53,17 @@ export const exportCommand: Command = {
       'dynamesh export tasks.csv --format csv --team firm --collection tasks --model model.ts',
       'for a spreadsheet'
     ],
-    ['dynamesh export ada.jsonl --user ada --own-entries --model model.ts', 'all of one user'],
+    [
+      'dynamesh export ada.jsonl --user ada --model model.ts',
+      'her private data and her own entries'
+    ],
     ['dynamesh export --collection tasks | jq .value.title', 'into a program']
   ],
   run: async (invocation, terminal) => {
     const model = await modelOf(invocation, terminal)
-    const selection = selectionOf(invocation, model)
+    // Ada may have asked for her data under the GDPR, so her export must not lack her own entries in
+    // teams. An import and an undo would change those teams' data, so they need the flag.
+    const selection = selectionOf(invocation, model, { impliesOwnEntries: true })
     if (selection === undefined)
       throw usageError('Say what to export, with --list, --collection, --team or --user.')
     const name = invocation.argument('FILE') ?? '-'

@@ -29,7 +29,7 @@ export const selectionFlags: Flags = {
   user: { kind: 'text', value: 'NAME', help: "A user's private data, or that part of it." },
   'own-entries': {
     kind: 'switch',
-    help: 'With --user: also her own entries in teams and public collections. All lists are read.'
+    help: 'With --user: also her own entries in teams and public collections, which an export always has. All lists are read.'
   }
 }
 
@@ -46,10 +46,14 @@ export interface Selection {
   readonly hasEntry?: ((list: string, id: string) => boolean) | undefined
 }
 
-/** `undefined` if no flag selects anything. */
+/**
+ * `undefined` if no flag selects anything. With `impliesOwnEntries`, `--user` selects as if
+ * `--own-entries` were given too.
+ */
 export function selectionOf(
   invocation: Invocation,
-  model: Model | undefined
+  model: Model | undefined,
+  { impliesOwnEntries = false } = {}
 ): Selection | undefined {
   const names = ['list', 'collection', 'team', 'user']
   const [list, collection, team, user] = names.map(name => invocation.text(name))
@@ -65,7 +69,8 @@ export function selectionOf(
   if (withOwnEntries && user === undefined) throw usageError('--own-entries needs --user NAME.')
   if (list !== undefined) return { text: `the list ${list}`, list, has: name => name === list }
   if (team !== undefined) return ofTeam(team, collection, model)
-  if (user !== undefined) return ofUser(user, collection, model, withOwnEntries)
+  if (user !== undefined)
+    return ofUser(user, collection, model, withOwnEntries || impliesOwnEntries)
   if (collection === undefined) return undefined
   return {
     text: `the collection ${collection}`,

@@ -60,7 +60,10 @@ test('exports, HTTP listings and the count of a user have only the entries', asy
   const paid = ['expenses:42:paid', 'expenses:42:paid']
   expect(await exported('--team', '42')).toEqual(paid)
   expect(await exported('--collection', 'expenses')).toEqual(paid)
-  expect(await exported('--user', 'ben')).toEqual(['settings:ben:old'])
+  expect((await exported('--user', 'ben')).toSorted()).toEqual([
+    'expenses:42:paid',
+    'settings:ben:old'
+  ])
 
   const { send } = await serve({ login: () => everything, collections }, mesh.peer)
   for (const groups of ['group=42', `group=42&group=${encodeURIComponent(String.raw`\@moved.1`)}`])

@@ -42,11 +42,12 @@ test('a team and a user of one name get only their own data', async () => {
           .join(' ')
       )
   expect(await exported('--team', '42')).toEqual(['expenses:42 a', 'expenses:42:old a'])
-  expect(await exported('--user', '42')).toEqual(['settings:42 theme'])
-  expect(await exported('--user', '42', '--own-entries')).toEqual([
-    'settings:42 theme',
-    `expenses:421 ${mine}`
-  ])
+  for (const flags of [[], ['--own-entries']])
+    expect(await exported('--user', '42', ...flags)).toEqual([
+      'settings:42 theme',
+      `expenses:421 ${mine}`
+    ])
+  expect(await exported('--user', '42', '--collection', 'settings')).toEqual(['settings:42 theme'])
   expect((await run(['export', '--team', '42'])).stderr).toContain('rules of defineTeams')
 
   await ok('backup', 'night')
