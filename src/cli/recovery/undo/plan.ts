@@ -21,6 +21,7 @@ import { allConflicts } from '../../../store/api/losing-values.ts'
 import { siblingOf } from '../../../store/api/unstored-sibling.ts'
 import { isKeyOfRights } from '../../../app/keys/rights-keys.ts'
 import { isSameJson } from '../../../store/crdt/dot-store.ts'
+import { keyText } from '../../../store/support/escape.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { Access } from '../../access/access.ts'
 import { currentItems, currentKeys, type Current } from '../../data/entries/current-items.ts'
@@ -32,6 +33,7 @@ import {
   type Siblings
 } from '../../data/entries/entry-format.ts'
 import type { KeyFormats } from '../../data/entries/key-formats.ts'
+import { appKindOf } from '../../data/entries/overwrite-guard.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 import { returningTeam, type ReturningTeam } from './deleted-team.ts'
@@ -220,6 +222,7 @@ async function changeOf(planning: Planning, now: Current): Promise<Change | unde
   const conflicts = allConflicts(format?.read(backedUp).conflicts)
   const moves = await planning.files.movesIn([saved, ...conflicts.map(({ value }) => value)])
   if (moves.size === 0 && areSame(wanted, present)) return undefined
+  if (format === undefined) mustLastAsBytes(key, wanted, present)
   const moved = (value: unknown): unknown =>
     moves.size === 0 ? value : JSON.parse(withMovedPaths(JSON.stringify(value), moves))
   const after = moved(saved)
@@ -254,6 +257,25 @@ function formatOf(
   if (format !== undefined && error === undefined) return issues ? format.unchecked() : format
   const inferred = inferredOptions(valuesOf([...backedUp, ...now]))
   return inferred && new EntryFormat(inferred, formats.clusterNames, name)
+}
+
+/**
+ * Refuses to put the backup's bytes over an entry whose format is unknown, because that would not
+ * last (see `editedBack`). The bytes do for a key that is deleted, or has only plain values.
+ */
+function mustLastAsBytes(
+  key: Uint8Array,
+  wanted: readonly Uint8Array[],
+  present: readonly Uint8Array[]
+): void {
+  const isEntry = (value: Uint8Array): boolean => {
+    const kind = appKindOf(value)
+    return kind === 'entry' || kind === 'encrypted'
+  }
+  if (wanted.some(isEntry) && present.some(isEntry))
+    throw usageError(
+      `${keyText(key)} is encrypted, or its format has changed since the backup. Without its type the undo would not last, since a device's next edit would bring the mistake back. Give a --model that reads the backup's entry, with its keys if it is encrypted, or add --only-deleted. Nothing was changed.`
+    )
 }
 
 /** What an entry had in the backup. */

@@ -9,7 +9,7 @@ import { deleteDoc, syncDoc } from '../../../../src/entry/yjs.ts'
 import { eventually } from '../../../setup/until.ts'
 import { delivered } from '../../app/server/app.ts'
 import { book, bookWithDevice, contentsOf, ring, withModel } from './book.ts'
-import { expensesOf, paint, secretsOf } from './model.ts'
+import { collections, expensesOf, paint, secretsOf } from './model.ts'
 
 const undo = ['undo', 'night', '--list', 'expenses']
 const nothing = { broughtBack: 0, changed: 0, deleted: 0, files: 0 }
@@ -104,7 +104,7 @@ test('a deleted photo comes back, also to the device that has deleted it', async
   expect(await readFile(join(data, 'uploads', lost.path), 'utf8')).toBe('photo of lost')
 })
 
-test('encrypted and wrecked entries, plain values and deleted documents need no model', async () => {
+test('wrecked entries, plain values, deleted documents and deleted secrets need no model', async () => {
   const { peer, ok } = await book()
   const textOf = async (id: string, typed = ''): Promise<string> => {
     const doc = new Doc()
@@ -121,13 +121,13 @@ test('encrypted and wrecked entries, plain values and deleted documents need no 
   for (const value of ['a', 'b']) await peer.put('plain', null, value, { expiresAt })
   await ok('backup', 'night')
   await Promise.all([deleteDoc(peer, ['secrets:notes', 'gone']), textOf('edited', 'Green ')])
-  await secretsOf(peer).put('door', { pin: '2' })
+  await secretsOf(peer).delete('door')
   await ok('put', '["expenses","paint"]', '--raw', '--value', 'oops')
   await peer.delete('plain', null, { force: true })
 
   expect(await ok('undo', 'night', '--collection', 'secrets', '--yes')).toMatchObject({
-    broughtBack: 1,
-    changed: 1,
+    broughtBack: 2,
+    changed: 0,
     documentsLeft: 1
   })
   await ok(...undo, '--yes')
@@ -140,6 +140,32 @@ test('encrypted and wrecked entries, plain values and deleted documents need no 
     ['a', 'b'],
     [{ expiresAt }, { expiresAt }]
   ])
+})
+
+test('an encrypted or upgraded entry is changed only with the model, so that the undo lasts', async () => {
+  const { peer, run, ok } = await book()
+  await secretsOf(peer).put('door', { pin: '1' })
+  await expensesOf(peer).put('paint', paint)
+  await ok('backup', 'night')
+  await secretsOf(peer).put('door', { pin: '2' })
+  const upgraded = peer.collection('expenses', {
+    ...collections.expenses,
+    version: 2,
+    upgrade: () => paint
+  })
+  await upgraded.put('paint', { ...paint, euros: 800 })
+  const mistake = (await peer.get(['secrets', 'door'])).values[0] ?? ''
+
+  for (const list of ['secrets', 'expenses'])
+    expect(await run(['undo', 'night', '--list', list, '--yes'])).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('--model')
+    })
+  expect(await contentsOf(secretsOf(peer))).toEqual({ door: { pin: '2' } })
+  await ok('undo', 'night', '--list', 'secrets', '--yes', ...withModel)
+  // A device that was offline sends a state that still has the mistake.
+  await peer.put(['secrets', 'door'], null, mistake)
+  expect(await contentsOf(secretsOf(peer))).toEqual({ door: { pin: '1' } })
 })
 
 test('in a ring, the backup of one server deletes nothing that the other has', async () => {
