@@ -34,7 +34,7 @@ export const browseCommand: Command = {
     'Internal keys, plain keys, and lists that the model does not open cannot be edited. Nor can an entry that the model cannot read or that JSON would change, such as one with a Date, but you can delete it. Accounts and jobs cannot be opened, because they may have tokens and secret links.',
     "The link has an access token, which is new for each run. The console's page gets neither the cluster's key nor a ticket, and other sites cannot use the port. The console refuses a proxy, so from another machine, forward the port by SSH, with the same number at both ends.",
     "With --join, and with none of --model, --edit and --console, the link opens another page, which joins the cluster as a peer. So the browser must reach a server's WebSocket address. The page shows siblings, members and its own outbox, and can write, merge and delete plain values. It never becomes an owner, and keeps no data on the disk.",
-    "That page gets the cluster's secret, or with --key-file a ticket for all keys. So whoever has its link can read and write everything, and the browser's history keeps the link too."
+    "That page gets the cluster's secret, or with --key-file a ticket for all keys. It fetches them from this command, and they are not in the link. So the link lets a user of this machine read and write everything, but opens nothing once the command has ended."
   ],
   arguments: [],
   flags: {
