@@ -7,6 +7,7 @@ import { proxiesOption } from '../../store/support/proxies-option.ts'
 import {
   limitsOption,
   originsOption,
+  hookOption,
   pathOption,
   relayLimitDefaults,
   type RelayLimits,
@@ -64,7 +65,7 @@ export interface RelayOptions {
    * Is told, once for each cause, when requests show a wrong setup: an untrusted proxy, dropped
    * WebSockets, a limit that refuses peers or uploads, or a bucket that ignores
    * `If-None-Match`.
-   * @default nobody is told
+   * @default `process.emitWarning`
    */
   readonly onWarning?: ((message: string) => void) | undefined
 }
@@ -78,7 +79,7 @@ export interface RelaySettings extends RelayPolicy {
   readonly proxies: readonly string[]
   readonly mailboxes: MailboxSettings | undefined
   readonly metrics: boolean | 'local'
-  readonly onWarning: RelayOptions['onWarning']
+  readonly onWarning: (message: string) => void
 }
 
 export const relayPortDefault = 4310
@@ -108,10 +109,9 @@ export function relaySettings(options: RelayOptions): RelaySettings {
     origins: isGiven('origins') ? originsOption(reader) : undefined,
     proxies: isGiven('proxies') ? proxiesOption(reader) : ['127.0.0.1', '::1'],
     metrics: isGiven('metrics') ? reader.boolean('metrics', false) : ('local' as const),
-    onWarning: reader.get('onWarning') as RelayOptions['onWarning']
+    onWarning:
+      hookOption(reader, 'onWarning') ?? ((message: string): void => process.emitWarning(message))
   }
-  if (isGiven('onWarning') && typeof settings.onWarning !== 'function')
-    reader.problem('ERR_OPTIONS', 'onWarning must be a function')
   const mixesBothForms = isGiven('server') ? isGiven('port') || isGiven('host') : isGiven('path')
   if (mixesBothForms) reader.problem('ERR_OPTIONS', 'give either port and host, or server and path')
   if (settings.server?.address() === null)

@@ -113,7 +113,7 @@ export class SetupWarnings {
     if (messages.has(message) || messages.size >= warningsOfKindMax) return
     this.#messagesByKind.add(kind, message)
     try {
-      this.#settings.onWarning?.(message)
+      this.#settings.onWarning(message)
     } catch {
       // A broken log must not let a request end the process.
     }

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { readdir } from 'node:fs/promises'
 import { createServer, get, type IncomingMessage } from 'node:http'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { chunkBytesMax, windowBytes } from '../../../src/relay-formats/rendezvous.ts'
 import { relayCircuitsOfPairMax, relayQueuedBytesMax } from '../../../src/dynamo/core/limits.ts'
@@ -144,6 +144,14 @@ describe('a wrong setup', () => {
     for (const home of [1, 2, 3])
       await barePeer(relay, { headers: headersOf(`198.51.100.${home}`) })
     expect(warnings).toEqual(expected.map((words): unknown => expect.stringContaining(words)))
+  })
+
+  test('without onWarning, the process gets the warning', async () => {
+    const warned = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => warned.mockRestore())
+    const relay = await testRelay({ origins: ['https://lists.example'] })
+    await barePeer(relay, { headers: { origin: 'http://other.example' } })
+    expect(warned).toHaveBeenCalledWith(expect.stringContaining('--origin'))
   })
 
   test('on a host, the command names the missing flag, and can keep its metrics private', async () => {
