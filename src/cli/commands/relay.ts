@@ -15,7 +15,8 @@ import {
 import {
   relayLimitDefaults,
   relayPortDefault,
-  type RelayLimits
+  type RelayLimits,
+  type RelayOptions
 } from '../../relay/nodejs/options.ts'
 import {
   pushLimitDefaults,
@@ -134,18 +135,30 @@ function mailboxesOf(invocation: Invocation, terminal: Terminal): RelayMailboxOp
 }
 
 /**
- * Warns if the relay ignores `PORT`. A hosting service such as Render sets that variable to the
- * port that its proxy connects to, from another machine. Without `--port` and `--host`, the relay
- * listens on `relayPortDefault` and only on loopback, where that proxy cannot reach it.
+ * Where the relay listens. A hosting service such as Render sets `PORT` to the port that its proxy
+ * connects to, from another machine. So a relay that takes that port listens on all addresses. One
+ * with `--port` stays on loopback, since its `PORT` may be meant for another program.
  */
-function hostingWarning(invocation: Invocation, { environment }: Terminal): string | undefined {
-  if (!environment['PORT']) return undefined
-  const missing = [
-    ...(invocation.has('host') ? [] : ['--host 0.0.0.0']),
-    ...(invocation.has('port') ? [] : ['--port $PORT'])
-  ]
-  if (missing.length === 0) return undefined
-  return `The variable PORT is set, but the relay listens only where its flags say. If a host's proxy must reach it, add ${missing.join(' ')}.`
+function addressOf(
+  invocation: Invocation,
+  { environment }: Terminal
+): Pick<RelayOptions, 'port' | 'host'> {
+  const host = invocation.text('host')
+  const variable = environment['PORT']
+  if (!variable || invocation.has('port')) return { port: invocation.number('port'), host }
+  if (!/^\d+$/.test(variable) || Number(variable) > 65_535)
+    throw usageError(
+      'The variable PORT is not a number from 0 to 65535. Correct it, or add --port.'
+    )
+  return { port: Number(variable), host: host ?? '0.0.0.0' }
+}
+
+/** Says what `PORT` has done to the address, unless `--host` names one. */
+function hostingNote(invocation: Invocation, { environment }: Terminal): string | undefined {
+  if (!environment['PORT'] || invocation.has('host')) return undefined
+  return invocation.has('port')
+    ? "warning: The variable PORT is set, but with --port the relay listens only on loopback. If a host's proxy must reach it, add --host 0.0.0.0."
+    : 'The variable PORT is set, so the relay listens on all addresses of this machine.'
 }
 
 async function serveMetrics(
@@ -175,9 +188,13 @@ export const relayCommand: Command = {
       value: 'PORT',
       min: 0,
       max: 65_535,
-      help: `The port to listen on; 0 takes a free one. Default: ${relayPortDefault}.`
+      help: `The port to listen on; 0 takes a free one. Default: the variable PORT, or ${relayPortDefault}.`
     },
-    host: { kind: 'text', value: 'HOST', help: 'The address to listen on. Default: 127.0.0.1.' },
+    host: {
+      kind: 'text',
+      value: 'HOST',
+      help: 'The address to listen on. Default: 127.0.0.1, or 0.0.0.0 if the port is that of the variable PORT.'
+    },
     origin: {
       kind: 'list',
       value: 'ORIGIN',
@@ -236,24 +253,22 @@ export const relayCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     await checkMetricsPort(invocation)
-    const warn = (message: string): void => terminal.note(`warning: ${message}`)
     const { startRelay } = await import('../../entry/relay.ts')
     const relay = await startRelay({
-      port: invocation.number('port'),
-      host: invocation.text('host'),
+      ...addressOf(invocation, terminal),
       origins: invocation.has('origin') ? invocation.list('origin') : undefined,
       proxies: invocation.has('proxy') ? invocation.list('proxy') : undefined,
       limits: givenLimits(invocation, limitHelp),
       mailboxes: mailboxesOf(invocation, terminal),
       // With `--metrics-port`, `/metrics` is taken off the relay's own port.
       metrics: invocation.has('metrics-port') ? false : undefined,
-      onWarning: warn
+      onWarning: message => terminal.note(`warning: ${message}`)
     })
     let metricsPort: MetricsPort | undefined
     try {
       metricsPort = await serveMetrics(invocation, relay.metrics)
-      const warning = hostingWarning(invocation, terminal)
-      if (warning !== undefined) warn(warning)
+      const note = hostingNote(invocation, terminal)
+      if (note !== undefined) terminal.note(note)
       const { url } = relay
       await terminal.print(
         invocation.switch('json')

@@ -7,7 +7,7 @@ import { WebSocket, WebSocketServer } from 'ws'
 import { chunkBytesMax, windowBytes } from '../../../src/relay-formats/rendezvous.ts'
 import { relayCircuitsOfPairMax, relayQueuedBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { startRelay, type RelayOptions } from '../../../src/entry/relay.ts'
-import { relayLimitDefaults } from '../../../src/relay/nodejs/options.ts'
+import { relayLimitDefaults, relayPortDefault } from '../../../src/relay/nodejs/options.ts'
 import { ByteQuota } from '../../../src/relay/limits/byte-quota.ts'
 import { testClock } from '../../setup/network-peers.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
@@ -152,6 +152,27 @@ describe('a wrong setup', () => {
     const relay = await testRelay({ origins: ['https://lists.example'] })
     await barePeer(relay, { headers: { origin: 'http://other.example' } })
     expect(warned).toHaveBeenCalledWith(expect.stringContaining('--origin'))
+  })
+
+  // On Linux all of 127.0.0.0/8 is loopback, so 127.0.0.2 stands for another address of the machine.
+  test.runIf(process.platform === 'linux').each([
+    [[], true],
+    [['--host', '127.0.0.1'], false]
+  ])('with %j, the command listens at the PORT of its host', async (flags, isOnAllAddresses) => {
+    const words = ['relay', '--no-mailboxes', ...flags]
+    const program = new RunningProgram(words, undefined, { env: { PORT: '0' } })
+    onTestFinished(async () => void (await program.stop()))
+    const { port } = new URL(String((await program.event(({ event }) => event === 'ready'))['url']))
+    const answersAt = (host: string) =>
+      fetch(`http://${host}:${port}/health`).then(
+        ({ ok }) => ok,
+        () => false
+      )
+    expect(Number(port)).not.toBe(relayPortDefault)
+    expect([await answersAt('127.0.0.1'), await answersAt('127.0.0.2')]).toEqual([
+      true,
+      isOnAllAddresses
+    ])
   })
 
   test('on a host, the command names the missing flag, and can keep its metrics private', async () => {
