@@ -144,7 +144,8 @@ async function dispatch(
   const invocation = parseInvocation(command, words)
   if (invocation.switch('help')) return printed(terminal, commandHelp(command))
   const via = originOfWrites.get(name)
-  return writingAs(via && { via }, () => command.run(invocation, terminal))
+  const skipsHooks = invocation.has('no-hooks') || undefined
+  return writingAs(via && { via, skipsHooks }, () => command.run(invocation, terminal))
 }
 
 /**

@@ -11,6 +11,7 @@
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { CompanionWrite, AcceptedWrite } from '../../dynamo/core/write-check.ts'
 import { utf8 } from '../../store/support/text.ts'
+import { tracedName } from '../keys/hooked-names.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { digestOf } from './digest.ts'
 import { hasCode } from './lifetime.ts'
@@ -23,13 +24,6 @@ const keepMs = 3_600_000
 
 const recordKey = (entry: EntryKey, dot: string): string =>
   `${reservedKeys.derived}depth:${digestOf([entry, dot])}`
-
-/**
- * The name that turns on depth records for the writes of `collection`. Servers already have a set
- * with the names of the collections that have hooks (`app/jobs/hooked.ts`). To ask for depth
- * records, a back end adds this name, such as `orders:depth`, to the same set.
- */
-export const tracedName = (collection: string): string => `${collection}:depth`
 
 /** The `tracedName` of each derived list with a hook, and of all that it is derived from. */
 export function tracedNames(

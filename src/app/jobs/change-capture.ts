@@ -36,10 +36,11 @@ import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
 import { mergedEntry } from '../../store/peer/collections/write-effect.ts'
-import { depthRecord, tracedName } from '../derive/hook-depth.ts'
+import { depthRecord } from '../derive/hook-depth.ts'
 import type { RecordedChange } from '../history/record.ts'
 import { HistoryRecorder } from '../history/recorder.ts'
 import { isHistory } from '../keys/history-names.ts'
+import { tracedName } from '../keys/hooked-names.ts'
 import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { holderOf } from '../validation/labels.ts'
@@ -48,7 +49,7 @@ import { digestOf, isChange, keyOf, strandNamed, sortKeyAt, queuePrefix, timeOf 
 import { exceedsModel, hasUnknownValue } from './unknown-fields.ts'
 
 /** A change whose values are still bytes. They are decoded only for a history record. */
-type CapturedChange = RecordedChange & Siblings & Pick<EventHeader, 'depth'>
+type CapturedChange = RecordedChange & Siblings & Pick<EventHeader, 'depth' | 'hasHook'>
 
 /** The stored formats write 0 for "forever", both as a retention and as a time of expiry. */
 const forever = 0
@@ -157,7 +158,7 @@ export class ChangeCapture implements WriteCapture {
   companionsOf(write: AcceptedWrite): readonly CompanionWrite[] {
     const { written, wallMs } = write
     const [list, id] = partsOf(write.key)?.map(part => textOf(part)) ?? []
-    const { via, user, name, depth } = authorOf(write)
+    const { via, user, name, depth, skipsHooks } = authorOf(write)
     if (list === undefined || id === undefined || via === 'erasure') return []
     const collection = this.#model.collections.get(collectionOf(list))
     if (collection === undefined) return []
@@ -172,6 +173,7 @@ export class ChangeCapture implements WriteCapture {
       sentBy: hasOtherAuthors ? user : undefined,
       name,
       depth,
+      hasHook: skipsHooks !== true && this.#hasHook(collection.name),
       at: Math.floor(wallMs),
       // A device that sends its write again, as after a restore, gives it the same request id.
       changeId: digestOf(list, id, written.request),
@@ -196,7 +198,7 @@ export class ChangeCapture implements WriteCapture {
     // worker that takes the event writes that record.
     if (records === 'queue')
       return this.#eventWrites(collection, change, write, collection.history?.keepMs)
-    if (!this.#hasHook(collection.name)) return records
+    if (!change.hasHook) return records
     return [...records, ...this.#eventWrites(collection, change, write, undefined)]
   }
 
@@ -260,7 +262,6 @@ export class ChangeCapture implements WriteCapture {
     const head = {
       ...metadata,
       keepMs: keepMs === Infinity ? forever : keepMs,
-      hasHook: this.#hasHook(collection.name),
       isUndeclared: (needsNoLaterModel && exceedsModel(collection, change)) || undefined,
       // Names this server if it has taken the write alone, while cut off from the others.
       island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined

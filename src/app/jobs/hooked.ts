@@ -5,7 +5,7 @@
  * back end stores the names of its hooked collections in the cluster at its start, replacing the
  * earlier ones, and such servers read them there.
  */
-import { reservedKeys } from '../keys/reserved-keys.ts'
+import { hookedKey } from '../keys/hooked-names.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { pause } from '../../store/support/pause.ts'
@@ -15,11 +15,11 @@ import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { ChangeCapture } from './change-capture.ts'
 
-const id = 'collections'
+const [list, id] = hookedKey
 const retryMs = 2000
 
 const hookedOf = (peer: Peer) =>
-  peer.collection(reservedKeys.hookedCollections, {
+  peer.collection(list, {
     codec: json<readonly string[]>(),
     merge: all => [...new Set(all.flat())].sort()
   })

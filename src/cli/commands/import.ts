@@ -8,6 +8,7 @@ import { printable, printableJson } from '../../store/support/escape.ts'
 import { withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions } from '../data/entries/current-items.ts'
 import { ErasedUsers } from '../data/entries/erased-users.ts'
+import { HookedWrites, hookFlags } from '../data/entries/hooked-writes.ts'
 import { KeyFormats } from '../data/entries/key-formats.ts'
 import { selectionFlags, selectionOf } from '../data/entries/selection.ts'
 import { mustNameTeamRightly } from '../data/entries/team-names.ts'
@@ -33,7 +34,7 @@ export const importCommand: Command = {
   summary: 'Add or edit entries from a file of CSV or JSON.',
   description: [
     'FILE has CSV with a header, JSON lines or a JSON array, and may be compressed with gzip; - is standard input. A record is one that `dynamesh export` has written, or a plain row like {"id":"milk","title":"Milk"} for the list that the flags name. Entries need --model.',
-    'All of the file is checked before anything is written, and up to ten bad records are named with their lines. The command asks before it changes an entry that exists, and deletes none. After a crash, run it again: nothing counts twice.',
+    'All of the file is checked before anything is written, and up to ten bad records are named with their lines. The command asks before it changes an entry that exists or runs a hook, and deletes none. After a crash, run it again: nothing counts twice.',
     'With a flag that selects data, the records of other data are left out. The list of a team that does not exist is refused, unless you add --any-team.',
     'An id may occur only once in a file. With --new-ids, importing the same file again adds nothing, but a row that you have edited or moved becomes a new entry.',
     'A column goes into the field of its name, where "Due date", due_date and dueDate are the same. A field that a row leaves out keeps its value.',
@@ -50,6 +51,7 @@ export const importCommand: Command = {
     ...importFlags,
     'any-team': { kind: 'switch', help: 'Also fill the lists of teams that do not exist yet.' },
     'dry-run': { kind: 'switch', help: 'Check the file and count the changes, but write nothing.' },
+    ...hookFlags,
     ...confirmFlags,
     ...modelFlags,
     ...bulkFlags,
@@ -100,6 +102,7 @@ export const importCommand: Command = {
         checkAndWrite(invocation, {
           ...importing,
           checked,
+          hooked: new HookedWrites(),
           file: new ImportFile({ path, name, rules, choices, signal })
         })
       )
@@ -108,9 +111,9 @@ export const importCommand: Command = {
   }
 }
 
-/** Checks the whole file, asks before it changes existing entries, writes, and reports. */
+/** Checks the whole file, asks before it changes entries or runs hooks, writes, and reports. */
 async function checkAndWrite(invocation: Invocation, importing: ImportContext): Promise<void> {
-  const { terminal, selection, name } = importing
+  const { access, options, terminal, selection, name } = importing
   const isDry = invocation.switch('dry-run')
   const isJson = invocation.switch('json')
   let pass = await checkFile(importing)
@@ -126,8 +129,9 @@ async function checkAndWrite(invocation: Invocation, importing: ImportContext): 
   const showsExamples = isDry ? !isJson : isAsked
   if (changed > 0 && showsExamples) terminal.note(pass.examples.join('\n'))
   if (!isDry) {
-    if (changed > 0)
-      await confirm(invocation, terminal, `Change ${counted(changed, 'entry', 'entries')}?`)
+    const warning = await importing.hooked.warning(invocation, access, options)
+    const question = changed > 0 ? `Change ${counted(changed, 'entry', 'entries')}?` : 'Import?'
+    if (changed > 0 || warning !== '') await confirm(invocation, terminal, warning + question)
     if (added + changed > 0) pass = await writeFile(importing, pass.counts)
   }
   await report(invocation, importing, pass)

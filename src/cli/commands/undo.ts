@@ -16,6 +16,7 @@ import { isOverNetwork } from '../access/cluster-options.ts'
 import { dataFolder, withAccess } from '../access/open-access.ts'
 import { bulkFlags, bulkOptions } from '../data/entries/current-items.ts'
 import { ErasedUsers } from '../data/entries/erased-users.ts'
+import { HookedWrites, hookFlags } from '../data/entries/hooked-writes.ts'
 import { KeyFormats } from '../data/entries/key-formats.ts'
 import { isSelected, selectionFlags, selectionOf, someKeyOf } from '../data/entries/selection.ts'
 import type { Selection } from '../data/entries/selection.ts'
@@ -63,6 +64,7 @@ export const undoCommand: Command = {
       help: 'Bring back what was deleted, and leave all entries that exist as they are.'
     },
     'dry-run': { kind: 'switch', help: 'Show all that would change, and change nothing.' },
+    ...hookFlags,
     ...confirmFlags,
     uploads: {
       kind: 'text',
@@ -148,7 +150,10 @@ async function undo(invocation: Invocation, planning: Planning): Promise<void> {
     // argument of `planText` says whether to list all changes, or only the first of each kind.
     if (isJson && terminal.stdinIsTerminal && !invocation.switch('yes'))
       terminal.note(planText(plan, planning, false))
-    await confirm(invocation, terminal, 'Make these changes?')
+    const hooked = new HookedWrites()
+    for (const { key } of plan.changes) hooked.add(key)
+    const warning = await hooked.warning(invocation, access, options)
+    await confirm(invocation, terminal, `${warning}Make these changes?`)
     const { durable } = await applyPlan(plan, files, access, options, terminal)
     if (!isJson) await terminal.print('done')
     if (!durable) terminal.note(notDurable)

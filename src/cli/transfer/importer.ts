@@ -20,6 +20,7 @@ import { differenceText } from '../data/entries/difference.ts'
 import { siblingOf } from '../../store/api/unstored-sibling.ts'
 import { valuesOf, type Siblings } from '../data/entries/entry-format.ts'
 import type { ErasedUsers } from '../data/entries/erased-users.ts'
+import type { HookedWrites } from '../data/entries/hooked-writes.ts'
 import type { KeyFormats } from '../data/entries/key-formats.ts'
 import { isSelected, type Selection } from '../data/entries/selection.ts'
 import { partlyDone } from '../shell/outcome/partly-done.ts'
@@ -43,6 +44,8 @@ export interface ImportContext {
   readonly teams: KnownTeams | undefined
   /** Tells which keys belonged to users whose data was erased, and must not come back. */
   readonly erased: ErasedUsers
+  /** Counts the writes that the first pass finds. */
+  readonly hooked: HookedWrites
   readonly selection: Selection | undefined
   /**
    * The spool: the writes that the first pass saves in a temporary file, for the second pass to
@@ -89,6 +92,7 @@ export async function checkFile(importing: ImportContext): Promise<Pass> {
     async (batch, writes) => {
       await importing.teams?.mustHave(writes.map(({ key }) => key))
       for (const { record } of batch) fingerprints.add(record.key)
+      for (const { key } of writes) importing.hooked.add(key)
       await importing.checked?.add(writes)
       // This pass writes nothing, so no write lacks durability.
       return true

@@ -27,6 +27,8 @@ export interface Author {
   readonly name?: string | undefined
   /** How many hooks in a row have led to this write. */
   readonly depth?: number | undefined
+  /** True if the write calls no hook, as with `dynamesh import --no-hooks`. It keeps its history. */
+  readonly skipsHooks?: true | undefined
 }
 
 /** The options that the reads of one peer get, unless they name a quorum themselves. */

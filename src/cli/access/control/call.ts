@@ -65,7 +65,8 @@ export async function call(
   if (signal?.aborted === true)
     throw new StoreError('ERR_ABORTED', 'The request was given up before it was sent.')
   // `via` says by which way a write was made, and the peer records it as part of the author.
-  const head = { ...fields, via: currentAuthor()?.via }
+  const { via, skipsHooks } = currentAuthor() ?? {}
+  const head = { ...fields, via, skipsHooks }
   if (signal === undefined || callAt(operation)?.isWrite !== true)
     return ask(socket, operation, encodeFrame(head, value), head, signal)
   const id = randomUUID()

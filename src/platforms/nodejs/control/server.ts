@@ -120,7 +120,8 @@ async function answer(
         `The running peer has no operation '${operation}'; it may be of an older version of dynamesh.`
       )
     // Writes of this call are attributed to `via`, such as a command.
-    await writingAs({ via }, () => call.respond({ ...exchange, ...frame }))
+    const skipsHooks = frame.head['skipsHooks'] === true || undefined
+    await writingAs({ via, skipsHooks }, () => call.respond({ ...exchange, ...frame }))
   } catch (error) {
     sendError(response, toStoreError(error))
   } finally {

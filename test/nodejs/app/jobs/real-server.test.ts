@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { indexEntriesOf } from '../../../../src/app/derive/index-entries.ts'
+import { hookedKey } from '../../../../src/app/keys/hooked-names.ts'
 import { reservedKeys } from '../../../../src/app/keys/reserved-keys.ts'
 import { derive } from '../../../../src/entry/derive.ts'
 import { httpHandler } from '../../../../src/entry/http.ts'
@@ -65,6 +66,34 @@ test('an import, HTTP, a put and an undo each have their name, and the undo keep
       { via: 'import' }
     ])
   )
+})
+
+test('an import and an undo ask before they run a hook, and --no-hooks keeps only the history', async () => {
+  const calls: string[] = []
+  const { mesh, data, jobs } = await firm({
+    onChange: { jobs: ({ id, via }) => void calls.push(`${via} ${id}`) }
+  })
+  await until(async () => (await mesh.peer.get(hookedKey)).values.length > 0)
+  const { run, ok, folder } = commands(await temporaryFolder(), ['--data', data])
+  const importing = async (id: string): Promise<readonly string[]> => {
+    await writeFile(join(folder, id), JSON.stringify([{ id, ...boiler }]))
+    return ['import', id, '--list', jobs.list, ...withModel]
+  }
+  const asked = { code: 64, stderr: expect.stringContaining('hook will run for 1 entry of jobs') }
+  expect(await run(await importing('old'))).toMatchObject(asked)
+  expect(await jobs.keys()).toEqual([])
+  await ok(...(await importing('old')), '--no-hooks')
+  await ok('backup', 'night')
+  await ok(...(await importing('new')), '--yes')
+  const undo = ['undo', 'night', '--list', jobs.list]
+  expect(await run(undo)).toMatchObject(asked)
+  await ok(...undo, '--no-hooks', '--yes')
+
+  // The calls for one entry come in order, so none can follow those for these writes.
+  for (const id of ['old', 'new']) await jobs.put(id, { ...boiler, status: 'done' })
+  await until(() => calls.includes('server old') && calls.includes('server new'))
+  expect([...new Set(calls)].toSorted()).toEqual(['import new', 'server new', 'server old'])
+  expect(await historyOf(jobs, 'old').lines()).toMatchObject([{ via: 'server' }, { via: 'import' }])
 })
 
 test('erasing a user takes the histories of his private and his own entries', async () => {
