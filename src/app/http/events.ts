@@ -8,6 +8,7 @@
  * after an hour, as a peer's access token does, and the client comes back with a new request.
  */
 import { utf8 } from '../../store/support/text.ts'
+import { mayStayOpen } from './browser-connections.ts'
 import type { Call } from './call.ts'
 import { FeedEvents } from './feed-events.ts'
 import { jsonObject } from './json-bytes.ts'
@@ -29,7 +30,10 @@ export function eventsReply(call: Call, listing: Listing): Reply {
     headers: { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
     // The feed is opened as soon as the response is built, and not at the first read of its body.
     // If it is refused, the client then still gets an HTTP error status.
-    body: signal => streamParts(call, listing, new FeedEvents(call, listing, cursor, signal))
+    body: signal => {
+      const events = new FeedEvents(call, listing, cursor, signal)
+      return streamParts(call, listing, events, mayStayOpen(call.request, call.login.user, signal))
+    }
   }
 }
 
@@ -37,7 +41,12 @@ export function eventsReply(call: Call, listing: Listing): Reply {
  * Returns the iterator of the stream's parts. It is no generator, because a generator's variables
  * would keep the last event in memory for as long as the list is quiet.
  */
-function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnType<BodySource> {
+function streamParts(
+  call: Call,
+  { list }: Listing,
+  events: FeedEvents,
+  staysOpen: boolean
+): ReturnType<BodySource> {
   const { loginCheckMs } = call.settings
   const endsAtMs = performance.now() + streamMsMax
   let hasFailed = false
@@ -64,7 +73,8 @@ function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnT
         hasBegun = true
         return utf8(`retry: ${retryMs}\n\n`)
       }
-      if (hasFailed || performance.now() >= endsAtMs) return undefined
+      const hasPolled = !staysOpen && events.isCurrent
+      if (hasFailed || hasPolled || performance.now() >= endsAtMs) return undefined
       return nextEvent().catch((error: unknown) => {
         hasFailed = true
         return jsonObject({ error: call.failure(error).error }, 'event: failure\ndata: ', '\n\n')

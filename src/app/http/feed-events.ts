@@ -66,6 +66,11 @@ export class FeedEvents {
     this.#pages = this.#follow()
   }
 
+  /** True if the last event has told the client that it has caught up. */
+  get isCurrent(): boolean {
+    return this.#isCurrent
+  }
+
   /** Returns the next event, or `undefined` at the end of the feed. */
   async next(): Promise<Uint8Array | undefined> {
     for (;;) {

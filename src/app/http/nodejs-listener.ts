@@ -7,6 +7,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { readBefore } from './body.ts'
+import { cameOverHttp1 } from './browser-connections.ts'
 import { failureOf } from './failures.ts'
 import type { HttpHandler } from './options.ts'
 import { jsonReply, responseOf } from './replies.ts'
@@ -43,6 +44,8 @@ export function nodejsListener<Incoming extends NodejsRequest>(
     // The client may have left while earlier middleware ran.
     if (outgoing.destroyed || incoming.socket.destroyed) return
     const request = requestOf(incoming, disconnected.signal)
+    if (request !== undefined && incoming.httpVersionMajor === 1)
+      cameOverHttp1(request, incoming.socket.remoteAddress ?? '')
     const response =
       request === undefined
         ? malformed()

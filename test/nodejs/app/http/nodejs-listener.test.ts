@@ -47,6 +47,43 @@ test('it is mounted below any path, and its login sees what Express knows', asyn
   expect(teams).toEqual(['7', '7', '7'])
 })
 
+test("a browser's sixth feed polls, so that a connection stays free for its other requests", async () => {
+  const { peer, url } = await mounted()
+  const browser = { 'user-agent': 'Mozilla/5.0', accept: 'text/event-stream' }
+  const follow = (headers: Record<string, string>) =>
+    new Promise<IncomingMessage>(resolve =>
+      request(`${url}/lists/board/changes`, { headers }, resolve).end()
+    )
+  const textOf = async (feed: IncomingMessage): Promise<string> => (await feed.toArray()).join('')
+  /** True if the feed brings an item that is put after it has caught up. */
+  const staysOpen = async (feed: IncomingMessage): Promise<boolean> => {
+    const item = crypto.randomUUID()
+    let text = ''
+    let putting: Promise<unknown> | undefined
+    for await (const chunk of feed.iterator({ destroyOnReturn: false })) {
+      text += String(chunk)
+      if (text.includes('"isCurrent":true')) putting ??= peer.put(['board', item], null, 'x')
+      if (text.includes(item)) break
+    }
+    await putting
+    return text.includes(item)
+  }
+  const five = await Promise.all(Array.from({ length: 5 }, () => follow(browser)))
+  for (const feed of five) expect(await staysOpen(feed)).toBe(true)
+
+  const [, cursor = ''] =
+    [...(await textOf(await follow(browser))).matchAll(/^id: (.*)/gm)].at(-1) ?? []
+  await peer.put(['board', 'meanwhile'], null, 'x')
+  const resumed = await textOf(await follow({ ...browser, 'last-event-id': cursor }))
+  expect(resumed).toContain('meanwhile')
+  expect(resumed).not.toContain('"reset":true')
+
+  for (const other of [{ 'x-forwarded-for': '198.51.100.1' }, { 'user-agent': 'node' }])
+    expect(await staysOpen(await follow({ ...browser, ...other }))).toBe(true)
+  five[0]?.destroy()
+  await until(async () => staysOpen(await follow(browser)))
+})
+
 test('a path that a URL would turn into another key is refused', async () => {
   const { peer, port } = await mounted()
   const put = async (key: string): Promise<number | undefined> => {
