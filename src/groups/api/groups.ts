@@ -75,21 +75,10 @@ export interface GroupsOptions {
   /** False keeps nothing at the relays, so `sync` has nothing to ask. @default true */
   readonly mailbox?: boolean | undefined
   /**
-   * Says that each group was founded by `create`, so that a device which joins gets the option
-   * `invited` of `createPeer`. That matters if a relay has lost the group's data. The items that a
-   * newcomer writes there are then not mistaken for the whole group, and `isWaiting` stays true for
-   * those who still lack the data.
-   * @default true for a group with people, and otherwise false
-   */
-  readonly invited?: boolean | undefined
-  /**
-   * The peer from `open` goes on when its group gets a new link, in every tab. Its
-   * collections, live values, contexts and files stay usable, and `peer.cluster` changes. So does
-   * the group's `invite`, so make each link from the current one. The peer of a viewer, and of a
-   * removed person who takes an invitation, stops all the same. With false, every peer stops.
+   * Has no effect, since the peer from `open` always goes on under its group's new link.
    * @default true
    */
-  readonly followLinks?: boolean | undefined
+  readonly followLinks?: true | undefined
   /** STUN and TURN servers, as for `createPeer`. @default none */
   readonly iceServers?: PeerOptions['iceServers']
   /** Gets the warnings, as for `createPeer`. @default nowhere */
@@ -191,8 +180,10 @@ export interface Groups {
   /**
    * Starts the group's peer, and clears `hasNews`. Call `peer.stop()` when the user leaves the group's
    * screen. The peer also stops when any tab forgets the group. It goes on when the group gets a
-   * new link, except for a viewer, and for a removed person who is invited again.
+   * new link: its collections, live values, contexts and files stay usable. `peer.cluster` and the
+   * group's `invite` change, so make each link from the current one.
    *
+   * A new link stops only the peer of a viewer, and of a removed person who is invited again.
    * To notice that without React, subscribe to `peer.stopped()`. Open the group again if
    * `list` still has it, with another `invite.cluster` than `peer.cluster`. Do so even if the error
    * from `peer.stopped()` has `details.isForgotten`. A viewer gets that at each new link, because

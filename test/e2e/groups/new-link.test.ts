@@ -19,7 +19,7 @@ afterAll(async () => {
   rmSync(storage, { recursive: true })
 })
 
-async function newTab(device?: BrowserContext, search = ''): Promise<Page> {
+async function newTab(device?: BrowserContext): Promise<Page> {
   const page = await (device ?? (await browser.newContext())).newPage()
   const errors: Error[] = []
   page.on('pageerror', error => errors.push(error))
@@ -30,7 +30,7 @@ async function newTab(device?: BrowserContext, search = ''): Promise<Page> {
     // A round with the old mailbox may be under way when the roster arrives.
     expect(warnings.filter(warning => !warning.startsWith('a mailbox is'))).toEqual([])
   })
-  await page.goto(site.url + search)
+  await page.goto(site.url)
   return page
 }
 
@@ -42,15 +42,15 @@ const databasesOf = async (page: Page) =>
     .filter(name => !name.startsWith('dynamesh-file-memory:'))
     .toSorted()
 
-async function join(owner: Page, search?: string): Promise<Page> {
+async function join(owner: Page): Promise<Page> {
   const invite = await owner.evaluate(async () => (await linkTab.groups.list())[0]?.invite)
-  const page = await newTab(undefined, search)
+  const page = await newTab()
   await page.evaluate(link => linkTab.groups.join(link), invite ? inviteLink(site.url, invite) : '')
   return page
 }
 
 /** Ada's group, which Ben has open in two tabs. */
-async function flat(search?: string) {
+async function flat() {
   const ada = await newTab()
   const { id } = await ada.evaluate(relays => linkTab.groups.create({ relays }), relay.url)
   await (
@@ -59,7 +59,7 @@ async function flat(search?: string) {
     await screen.sent()
     await screen.peer.stop()
   })
-  const ben = await join(ada, search)
+  const ben = await join(ada)
   const leader = await open(ben)
   await leader.evaluate(async screen => {
     await screen.notes.put('tea', 'green')
@@ -68,7 +68,7 @@ async function flat(search?: string) {
     await screen.attach('meter')
     await screen.sent()
   })
-  const tabs = [leader, await open(await newTab(ben.context(), search))] as const
+  const tabs = [leader, await open(await newTab(ben.context()))] as const
   const replaceLink = () => ada.evaluate(own => linkTab.groups.replaceLink(own), id)
   return { ada, ben, tabs, replaceLink }
 }
@@ -121,17 +121,4 @@ test('the peers of two tabs outlast two new links, and no storage is copied', as
     photos: ['meter', 'door']
   })
   await until(() => leader.evaluate(({ members }) => members.snapshot()?.members.length === 3))
-})
-
-test('with followLinks: false, each tab takes all writes until its peer stops', async () => {
-  const { ben, tabs, replaceLink } = await flat('?stops')
-  const counting = tabs.map(tab => tab.evaluate(screen => screen.countThroughMove()))
-  await replaceLink()
-  const [first = 0, second = 0] = await Promise.all(counting)
-  for (const tab of tabs)
-    expect(await tab.evaluate(({ peer }) => peer.stopped().snapshot()?.code)).toBe('ERR_CLOSED')
-  const again = await open(ben)
-  expect(await again.evaluate(async ({ cups }) => (await cups.get('all')).value)).toBe(
-    first + second
-  )
 })

@@ -64,7 +64,8 @@ export interface Unsent {
 }
 
 const query = new URLSearchParams(location.search)
-const followsLinks = query.has('followLinks')
+/** The peer of the last release stops at each new link, unless it is told to follow. */
+const isReleased = location.pathname.endsWith('/released/')
 const oldVersion = query.get('oldVersion')
 const relays = query.getAll('relay')
 const dayMs = 86_400_000
@@ -126,7 +127,7 @@ const groups = openGroups({
   files: groupFiles({ needed }),
   history,
   ...(relays.length > 0 && { relays }),
-  ...(query.has('stops') && { followLinks: false })
+  ...(query.has('followLinks') && { followLinks: true as const })
 })
 const journal: Journal = { acknowledged: [], notes: [], disturbances: [] }
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
@@ -159,7 +160,7 @@ async function openScreen() {
   peer.stopped().subscribe(reason => {
     if (reason === undefined || isLeaving) return
     wake()
-    if (followsLinks && !isReadOnly) void noteStop(reason)
+    if (!isReleased && !isReadOnly) void noteStop(reason)
     // The manual says to open the group again. Whoever next needs the screen gets the error.
     opened = openScreen()
     opened.catch(() => undefined)
@@ -174,7 +175,7 @@ async function openScreen() {
   }
 }
 
-/** The peer of a member who becomes a viewer stops in spite of `followLinks`. */
+/** The peer of a member who becomes a viewer is meant to stop. */
 async function noteStop(reason: unknown): Promise<void> {
   if (!(await group()).isReadOnly)
     journal.disturbances.push(`its peer stopped: ${describe(reason)}`)

@@ -56,7 +56,6 @@ export async function startSite(commit: string | undefined): Promise<Site> {
       const query = new URLSearchParams(relays.map(relay => ['relay', relay]))
       if (oldVersion !== undefined) query.set('oldVersion', oldVersion)
       if (app === 'following') query.set('followLinks', '')
-      if (app === 'plain') query.set('stops', '')
       return `${origin}/${network}/${app === 'released' ? 'released' : 'tested'}/?${query}`
     },
     close: () => server.close().closeAllConnections()

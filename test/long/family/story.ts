@@ -6,7 +6,7 @@ export type DeviceName = `${string}'s ${string}`
 
 /**
  * The app that a tab runs. `'released'` is the last release. The other two are the build under
- * test with `followLinks: false`, and `'following'` has the default.
+ * test. `'following'` still passes `followLinks: true`, as an app for the last release does.
  */
 export type App = 'released' | 'plain' | 'following'
 

@@ -6,3 +6,20 @@ test('an app may add its own fields under the names of the options that it does 
   const own = { people: ['Ada'], files: ['plan.pdf'], notifications: 2 }
   expect(Object.assign(openGroups(), own)).toMatchObject(own)
 })
+
+test.for([
+  [{ followLinks: false }, 'follow groups.live()'],
+  [{ invited: true }, 'give the option people'],
+  [{ invited: false }, 'leave it out']
+] as const)('%o is refused with the step that mends the program', ([options, step]) => {
+  expect(() => openGroups(options as object)).toThrow(
+    expect.objectContaining({
+      code: 'ERR_OPTIONS',
+      message: expect.stringContaining(step) as string
+    })
+  )
+})
+
+test('followLinks: true is still taken', () => {
+  expect(() => openGroups({ followLinks: true })).not.toThrow()
+})

@@ -78,7 +78,6 @@ export class DeviceGroups implements InnerGroups {
   readonly files: unknown
   readonly notifications: unknown
   readonly history: unknown
-  readonly #followsLinks: boolean
   /** For each listed group, the cluster of the link that its storage is named after. */
   readonly #storageClusters = new WeakMap<Group, string>()
   readonly #records: GroupRecords
@@ -108,7 +107,7 @@ export class DeviceGroups implements InnerGroups {
     const reader = new OptionReader('groups options', options, names)
     const {
       name: _name,
-      followLinks: _follows,
+      followLinks: _followLinks,
       people,
       files,
       notifications,
@@ -117,8 +116,7 @@ export class DeviceGroups implements InnerGroups {
     } = options ?? {}
     const name = reader.text('name', '', nameLengthMax)
     this.#options = { ...peerOptions, mailbox: reader.boolean('mailbox', true) }
-    reader.boolean('invited', false)
-    this.#followsLinks = reader.boolean('followLinks', true)
+    refuseFormerOptions(reader)
     for (const feature of featureNames) checkFeature(reader, feature, options)
     reader.finish()
     this.#records = new GroupRecords(name)
@@ -201,7 +199,7 @@ export class DeviceGroups implements InnerGroups {
     }))
     // A group must open on a full disk too, if only to delete something.
     const [peer] = await Promise.all([
-      this.#peers.start(record, this.#followsLinks),
+      this.#peers.start(record),
       markingUsed.catch(() => undefined)
     ])
     return peer
@@ -213,10 +211,9 @@ export class DeviceGroups implements InnerGroups {
    *
    * A peer goes on under a new link, so the name is that of its storage. A group gets a new storage
    * in only two cases: for a viewer at each new link, and for a removed person who is invited again.
-   * With `followLinks: false`, the peer stops, so the name is the `cluster` of the current link.
    */
   peerNameOf(group: Group): string {
-    return (this.#followsLinks && this.#storageClusters.get(group)) || group.invite.cluster
+    return this.#storageClusters.get(group) ?? group.invite.cluster
   }
 
   async rename(id: string, name: string): Promise<void> {
@@ -394,6 +391,20 @@ export class DeviceGroups implements InnerGroups {
     this.#storageClusters.set(group, storageLinkOf(record).cluster)
     return group
   }
+}
+
+/** Reports what a program of an earlier release may pass, and what would now have no effect. */
+function refuseFormerOptions(reader: OptionReader): void {
+  if (!reader.boolean('followLinks', true))
+    reader.problem(
+      'ERR_OPTIONS',
+      'followLinks cannot be false: leave it out, and follow groups.live() to notice a new link'
+    )
+  if (reader.get('invited') !== undefined)
+    reader.problem(
+      'ERR_OPTIONS',
+      'invited is gone: leave it out, and give the option people, whose links name a founder'
+    )
 }
 
 /**

@@ -54,8 +54,8 @@ export interface Hooks {
 /** A peer that runs in this tab. */
 interface OpenGroup {
   readonly peer: Peer
-  /** False if the peer stops when its group gets a new link. */
-  readonly followsLinks: boolean
+  /** True for a peer of `during`, which has no screen, and so ends with its link. */
+  readonly isForOneCall: boolean
   readonly linkChanges: Mutex
   /** The group's record, as it was when the peer came to its link. */
   record: GroupRecord
@@ -92,10 +92,13 @@ export class GroupPeers {
 
   /**
    * Starts the group's peer, and merges any second storage of the group into its storage. When the
-   * group later gets a new link, the peer goes on under that link if `followsLinks` is true, and
-   * otherwise stops.
+   * group later gets a new link, the peer goes on under that link.
    */
-  async start(requested: GroupRecord, followsLinks = false): Promise<Peer> {
+  start(record: GroupRecord): Promise<Peer> {
+    return this.#start(record, false)
+  }
+
+  async #start(requested: GroupRecord, isForOneCall: boolean): Promise<Peer> {
     // If this tab still runs the group under an old link, that peer is first stopped or brought to
     // the new link.
     await this.#checkLinks(
@@ -115,7 +118,7 @@ export class GroupPeers {
       peer = await this.#createPeer({ ...this.#peerOptionsOf(record), ...withPeople?.options })
       // Another tab may have forgotten the group meanwhile, or replaced its link.
       if (hasSameLink(await this.#latest(record), record)) {
-        const open = { peer, followsLinks, linkChanges: new Mutex(), record }
+        const open = { peer, isForOneCall, linkChanges: new Mutex(), record }
         open.record = await this.#mergeStorages(record, peer)
         this.#track(open)
         withPeople?.started(peer)
@@ -129,12 +132,12 @@ export class GroupPeers {
       if (hasSameLink(await this.#latest(record), record)) throw error
     }
     await peer?.stop()
-    return this.start(await this.#latest(record), followsLinks)
+    return this.#start(await this.#latest(record), isForOneCall)
   }
 
-  /** Starts the group's peer, and stops it when `use` has settled. */
+  /** Starts the group's peer, and stops it when `use` has settled, or the link is replaced. */
   async during<Result>(record: GroupRecord, use: (peer: Peer) => Promise<Result>): Promise<Result> {
-    const peer = await this.start(record)
+    const peer = await this.#start(record, true)
     try {
       await this.#people?.announce(record.id, peer)
       return await use(peer)
@@ -184,12 +187,11 @@ export class GroupPeers {
 
   #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
     // A peer with the option `invited` does not count the group as complete until it has the
-    // founder's data. Without a founder it would wait in vain. The app can say whether there is
-    // one, by its own option `invited` of `openGroups`. Otherwise the link decides:
+    // founder's data. Without a founder it would wait in vain. The link tells whether there is one:
     // - A link with the field `roster` names an owner. Her device has made the link, and is the
     //   founder.
     // - A link that the app has made by `createInvite` has no founder.
-    const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
+    const hasFounder = record.invite.roster !== undefined
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
       founder: record.isFounder,
@@ -302,7 +304,7 @@ export class GroupPeers {
     const withPeople = this.#people?.prepareStart(record)
     const options = { ...this.#peerOptionsOf(record), ...withPeople?.options }
     open.record = record
-    if (relinking === undefined || !open.followsLinks) {
+    if (relinking === undefined || open.isForOneCall) {
       // The peer answers its open calls under the new link, and then stops.
       relinking?.finishUnder(options)
       // The stop is not awaited, since its calls may need a tab that waits for this check.

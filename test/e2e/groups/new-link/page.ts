@@ -32,8 +32,7 @@ const collectionsOf = (peer: Peer) => ({
 })
 const needed = async (peer: Peer) =>
   (await collectionsOf(peer).photos.entries()).entries.map(({ value }) => value)
-const followLinks = location.search === '?stops' ? false : undefined
-const groups = openGroups({ people, files: groupFiles({ needed }), logger, followLinks })
+const groups = openGroups({ people, files: groupFiles({ needed }), logger })
 
 /** Opens the latest group, and takes everything from its peer at once, as a screen does. */
 async function open() {
