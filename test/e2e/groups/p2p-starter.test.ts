@@ -499,6 +499,7 @@ test('a backup file has no link, undoes no later delete, and gives an empty phon
   const ben = await newUser(await next.link('Can edit'))
   await ben.lists('Milk', 'Tea')
   await ben.page.locator('.thumbnail img').waitFor()
+  await ben.sees('Up to date')
   // Ben has only the thumbnail.
   await ben.page.context().setOffline(true)
   await ben.press('List settings', 'Save a backup')
@@ -508,6 +509,19 @@ test('a backup file has no link, undoes no later delete, and gives an empty phon
     ben.press('Save without those photos')
   ])
   expect(partial.suggestedFilename()).toContain('photos missing')
+})
+
+test('a newcomer saves no backup before the list has arrived', async () => {
+  const ada = await newUser()
+  await ada.createList('Flat', 'Tea')
+  await ada.press('Share')
+  const link = await ada.link('Can edit')
+  const ben = await newUser()
+  await installed(ben)
+  await ben.page.context().setOffline(true)
+  await ben.page.goto(link)
+  await ben.press('List settings', 'Save a backup')
+  await ben.sees('No backup was saved, because the list has not arrived')
 })
 
 test('the service worker hides no other page, and refills a cache that was emptied', async () => {

@@ -18,6 +18,9 @@ export function SaveBackup({ group, peer }: { group: Group; peer: Peer }) {
   const [partial, setPartial] = useState<Blob>()
   const name = `${nameOf(group)} ${new Date().toISOString().slice(0, 10)}`
   const save = async () => {
+    // `allowIncomplete` is meant for photos here, but it would also take a list that lacks items.
+    if (group.isWaiting)
+      throw new Error('No backup was saved, because the list has not arrived yet. Try again later.')
     const { backup, missing } = await groups.files.of(peer).export({ allowIncomplete: true })
     setPartial(missing.length > 0 ? backup : undefined)
     if (missing.length === 0) download(backup, `${name}.backup`)
