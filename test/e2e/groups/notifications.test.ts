@@ -185,6 +185,19 @@ test("a browser that does not tell a subscription's key keeps one subscription f
   expect(ben.endpoint).toBe(endpoint)
 })
 
+test("an app's own push subscription stays, until the app ends it", async () => {
+  const relay = await relayOf()
+  const ada = await found(await newDevice(), relay.url)
+  const own = service.subscribe(Buffer.alloc(65, 4).toString('base64url'))
+  ada.endpoint = own
+  expect((await subscribe(ada)).status).toBe('waiting')
+  await until(async () => (await subscribe(ada)).problem?.includes('subscribed to other pushes'))
+  await ada.page.evaluate(id => noticesTab.groups.notifications.unsubscribe(id), ada.id)
+  expect(ada.endpoint).toBe(own)
+  ada.endpoint = undefined
+  await switchOn(ada)
+})
+
 test("the permission 'default' ends notifications only if the subscription has gone too", async () => {
   const { relay, ben, first } = await twoGroups()
   const { endpoint } = ben

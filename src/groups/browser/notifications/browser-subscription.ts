@@ -6,6 +6,9 @@
  * is normally the key of the app's server. But Ada's two groups may use relays of different
  * operators, and both must reach her. So the browser makes the key pair itself, and gives it to
  * each relay together with the subscription.
+ *
+ * A subscription with another key is the app's own, for the pushes of its server. Nothing here ends
+ * such a subscription, since those pushes would stop without a word.
  */
 import { resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
@@ -31,6 +34,10 @@ const keyDatabaseName = `${databaseName}-key`
 const keyStore = 'keys'
 /** Subscribing needs a timeout, because an offline Chromium waits for its push service forever. */
 const subscribeMsMax = 15_000
+const foreignProblem =
+  "This app's service worker is subscribed to other pushes, and can have only one subscription. " +
+  'Give those pushes a service worker of another scope, or end their subscription, as by ' +
+  "resetting this site's permission for notifications."
 
 export function hasPush(): boolean {
   return ['PushManager', 'Notification', 'ServiceWorker'].every(name => name in globalThis)
@@ -49,7 +56,7 @@ export async function isPermitted(): Promise<boolean> {
 
 /**
  * Resolves to the browser's subscription, or to the reason why there is none. It subscribes if
- * necessary, and replaces a subscription that has another VAPID key. It never rejects.
+ * necessary. It never rejects.
  */
 export async function browserSubscription(): Promise<Subscribed> {
   try {
@@ -82,7 +89,8 @@ async function endIf(
   if (!hasPush()) return
   await withLock(async () => {
     const subscription = await existingSubscription()
-    if (subscription && (await shouldEnd(subscription))) await subscription.unsubscribe()
+    if (subscription && (await isOwn(subscription)) && (await shouldEnd(subscription)))
+      await subscription.unsubscribe()
   })
 }
 
@@ -91,21 +99,20 @@ async function subscribe(): Promise<Subscribed> {
   if (registration === undefined)
     return { problem: 'The page has no service worker yet. Register one that calls showNotices.' }
   const { pushManager, scope } = registration
-  const pair = await vapidPair()
   const existing = await pushManager.getSubscription()
-  const isReusable = existing !== null && (await hasKey(existing, pair))
+  if (existing !== null && !(await isOwn(existing))) return { problem: foreignProblem }
+  const pair = await vapidPair()
   // Without the permission, `pushManager.subscribe` would ask the user for it. She should be asked
   // only in response to a tap of hers, and this function also runs without one.
-  if (!isReusable && Notification.permission !== 'granted')
+  if (existing === null && Notification.permission !== 'granted')
     return { problem: 'The browser needs the permission again. Switch notifications off and on.' }
-  if (!isReusable) await existing?.unsubscribe()
-  const subscription = isReusable
-    ? existing
-    : await pushManager.subscribe({
-        userVisibleOnly: true,
-        applicationServerKey: pair.vapidPublicKey
-      })
-  if (!isReusable) await store({ id: 'endpoint', format: 1, endpoint: subscription.endpoint })
+  const subscription =
+    existing ??
+    (await pushManager.subscribe({
+      userVisibleOnly: true,
+      applicationServerKey: pair.vapidPublicKey
+    }))
+  if (existing === null) await store({ id: 'endpoint', format: 1, endpoint: subscription.endpoint })
   const keys = {
     p256dh: base64UrlOf(subscription.getKey('p256dh')),
     auth: base64UrlOf(subscription.getKey('auth'))
@@ -114,12 +121,12 @@ async function subscribe(): Promise<Subscribed> {
 }
 
 /**
- * True if the subscription was made with this VAPID key. Firefox on Android does not tell the key of
- * a subscription, so the endpoint of the last subscription that was made here is stored.
+ * True if the subscription was made with the stored VAPID key. Firefox on Android does not tell the
+ * key of a subscription, so the endpoint of the last subscription that was made here is stored.
  */
-async function hasKey({ options, endpoint }: PushSubscription, pair: VapidPair): Promise<boolean> {
+async function isOwn({ options, endpoint }: PushSubscription): Promise<boolean> {
   const key = base64UrlOf(options.applicationServerKey)
-  if (key !== '') return key === pair.vapidPublicKey
+  if (key !== '') return key === (await readKeyRecord('vapid'))?.pair.vapidPublicKey
   return (await readKeyRecord('endpoint'))?.endpoint === endpoint
 }
 
