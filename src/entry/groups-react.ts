@@ -28,13 +28,13 @@ export {
   type SharedNameOptions
 } from '../integrations/react/use-group-sync.ts'
 export {
-  linkKindOf,
   useLinkOpening,
   usePageLink,
   useShareLinks,
   type LinkOpening,
   type ShareLinks
 } from '../integrations/react/use-links.ts'
+export { linkKindOf } from '../integrations/react/page-link.ts'
 export {
   useUnsentEdits,
   valueOfEdit,

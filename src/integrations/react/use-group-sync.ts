@@ -11,7 +11,7 @@ import { groupStatusOf, type GroupStatus } from './group-status.ts'
 import { useEntry, useGroup, useSyncState } from './live-hooks.ts'
 import { onPageEvents } from './page-events.ts'
 import { useHasConflicts } from './use-has-conflicts.ts'
-import { usePageLink } from './use-links.ts'
+import { useCurrentLink } from './use-links.ts'
 
 const syncEveryMs = 60_000
 const followNetwork = (changed: () => void): (() => void) =>
@@ -62,7 +62,7 @@ export function useBackgroundSync(
   // Say that Ben was removed from a group, and the group has got a new invite link. Ada is just
   // opening that link. A sync at this moment would send her offline edits to the old link, which
   // Ben can still read.
-  const isPaused = usePageLink() !== undefined
+  const isPaused = useCurrentLink() !== undefined
   useEffect(
     () => (isPaused ? undefined : keepSynced(groups, openId, setUnsynced)),
     [groups, openId, isPaused]

@@ -6,43 +6,35 @@ import { useEffect, useRef, useState, useSyncExternalStore } from 'react'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Group, Groups, GroupsWithPeople } from '../../groups/api/groups.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { inviteLink, readInvite } from '../../store/engine/invite/invite.ts'
-import { isInvitationLink } from '../../store/engine/invite/link-fields.ts'
+import { inviteLink } from '../../store/engine/invite/invite.ts'
 import { readOnlyInvite } from '../../store/peer/read-only-invite.ts'
 import { useGroup } from './live-hooks.ts'
 import { onPageEvents } from './page-events.ts'
+import { hidePageLink, linkKindOf, pageLink, unhidden } from './page-link.ts'
 
-/**
- * Says what a link opens, or `undefined` for any other text. A damaged link keeps its kind, so that
- * opening it tells the user what is wrong.
- *
- * @example const isLink = linkKindOf(location.href) !== undefined
- */
-export function linkKindOf(link: string): 'group' | 'invitation' | 'device' | undefined {
-  if (/#(?:.*[/?&!])?keyring=/s.test(link)) return 'device'
-  try {
-    if (isInvitationLink(link)) return 'invitation'
-    return readInvite(link) && 'group'
-  } catch {
-    return 'group'
-  }
+const addressEvents = ['hashchange', 'popstate']
+const followAddress = (changed: () => void): (() => void) => onPageEvents(addressEvents, changed)
+
+/** Like `usePageLink`, but leaves the address alone, from which an app may read the link itself. */
+export function useCurrentLink(): string | undefined {
+  return useSyncExternalStore(followAddress, pageLink, () => undefined)
 }
 
-const followAddress = (changed: () => void): (() => void) =>
-  onPageEvents(['hashchange', 'popstate'], changed)
-
 /**
- * The page's address while it is a link of any kind, for `useLinkOpening`.
+ * The link of any kind that the page is at, for `useLinkOpening`. The hook takes the link's secret
+ * out of the address at once, and gives the link until the page goes to another address, also after
+ * a reload.
  *
  * @example const hasLink = usePageLink() !== undefined
  */
 export function usePageLink(): string | undefined {
-  const address = useSyncExternalStore(
-    followAddress,
-    () => location.href,
-    () => ''
-  )
-  return linkKindOf(address) === undefined ? undefined : address
+  const link = useCurrentLink()
+  useEffect(() => {
+    hidePageLink()
+    // The user may paste the same link again, which causes no render.
+    return onPageEvents(addressEvents, hidePageLink)
+  }, [link])
+  return link
 }
 
 /** The value of `useLinkOpening`. While it has neither a question nor an error, the link is opening. */
@@ -67,8 +59,8 @@ type Ask = (about: Omit<LinkOpening, 'answer'>) => Promise<boolean>
 
 /**
  * Opens a link of any kind, with its questions and errors. `onDone` gets the group, or `undefined`
- * after a device link or a refusal. In `onDone`, replace the page's address, because the link in
- * it has a secret.
+ * after a device link or a refusal. In `onDone`, replace the page's address, so that the page
+ * leaves the link.
  *
  * @example const { question, error, answer } = useLinkOpening(groups, location.href, opened => location.replace(`#/${opened?.id ?? ''}`))
  */
@@ -77,6 +69,7 @@ export function useLinkOpening(
   link: string,
   onDone: (group: Group | undefined) => void
 ): LinkOpening {
+  const wholeLink = unhidden(link)
   const [opening, setOpening] = useState(underWay)
   const latestOnDone = useRef(onDone)
   useEffect(() => {
@@ -100,14 +93,14 @@ export function useLinkOpening(
     // StrictMode runs this effect twice. Only the second run opens the link, and so asks.
     void Promise.resolve().then(async () => {
       if (!isShown) return
-      const group = await openUntilDone(groups, link, ask)
+      const group = await openUntilDone(groups, wholeLink, ask)
       if (isShown) latestOnDone.current(group)
     })
     return () => {
       isShown = false
       answerOpenQuestion(false)
     }
-  }, [groups, link])
+  }, [groups, wholeLink])
   return opening
 }
 

@@ -38,7 +38,7 @@ test("the guide's list reaches friends whose browsers are never open at once", a
   const ada = await visit('ada', site.url)
   await ada.add('tea')
   await ada.hasUploaded()
-  const link = ada.page.url()
+  const link = await ada.link()
   await ada.add('milk')
   await ada.close()
 
@@ -51,7 +51,7 @@ test("the guide's list reaches friends whose browsers are never open at once", a
   await follower.hasUploaded()
   await ben.close()
 
-  // An installed page starts without the link, and an anchor takes it out of the address.
+  // An installed page starts without the link, and an anchor is no link.
   const adaAgain = await visit('ada', site.url)
   await adaAgain.lists('milk', 'jam')
   await adaAgain.page.goto(`${site.url}#help`)
@@ -80,7 +80,7 @@ test('a first visit shows the list and takes edits before its engine has arrived
 
   const ben = await visit('ben', 'about:blank')
   const releaseEngine = site.holdEngine()
-  await ben.page.goto(ada.page.url(), { waitUntil: 'commit' })
+  await ben.page.goto(await ada.link(), { waitUntil: 'commit' })
   await ben.lists('tea', 'milk')
   expect(await ben.page.evaluate('peer.status().state')).toBe('starting')
   await ben.page.evaluate(
@@ -106,7 +106,7 @@ test("without a mailbox, the guide's list outlives its founder, and moves to a n
   await ada.add('tea')
   await ada.add('milk')
   await ada.says('Others online: 0. Some edits are only on this device.')
-  const link = ada.page.url()
+  const link = await ada.link()
   const ben = await visit('ben', link.slice(0, -1))
   await ben.says('This invite link is cut short')
   await ben.page.goto(link)
@@ -140,7 +140,7 @@ test(
     const { site, visit } = await guidePage({ mailbox: false })
     const ada = await visit('ada', site.url)
     for (const title of ['tea', 'milk']) await ada.add(title)
-    const link = ada.page.url()
+    const link = await ada.link()
     const firstVisit = await visit('ben', link)
     await firstVisit.lists('tea', 'milk')
     await ada.says('Last synced: ')

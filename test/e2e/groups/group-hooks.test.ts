@@ -136,6 +136,7 @@ test('usePageLink follows the address, and useBackgroundSync waits until the lin
     link,
     false
   ])
+  await ben.waitForURL(`${site.url}#link`)
   await ben.evaluate(() => (location.hash = '/'))
   await eventually(() => groupsOf(ben)).toMatchObject([{ hasNews: true }])
   await shown(hook).toMatchObject({ link: undefined, unsynced: 0 })

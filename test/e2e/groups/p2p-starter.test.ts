@@ -511,6 +511,24 @@ test('a backup file has no link, undoes no later delete, and gives an empty phon
   expect(partial.suggestedFilename()).toContain('photos missing')
 })
 
+test('an invitation leaves the address while the page asks, and outlasts a reload', async () => {
+  const ada = await newUser()
+  await ada.createList('Flat', 'Tea')
+  const link = await ada.invite('Ben', 'Member')
+  const ben = await newUser(link)
+  await ben.sees('The invitation works only once')
+  await ben.page.waitForURL(`${url}#link`)
+  await ben.page.goto(link)
+  await ben.page.waitForURL(`${url}#link`)
+  await ben.page.reload()
+  await ben.page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+  await ben.press('Copy')
+  await ben.sees('Copied')
+  expect(await ben.page.evaluate(() => navigator.clipboard.readText())).toBe(link)
+  await ben.press('Join the list')
+  await ben.lists('Tea')
+})
+
 test('a newcomer saves no backup before the list has arrived', async () => {
   const ada = await newUser()
   await ada.createList('Flat', 'Tea')

@@ -153,7 +153,7 @@ async function tellStory(name: string, { routerOf, ways }: Network): Promise<voi
   const ada = await visit('ada', `https://${serverIp}/`)
   for (const title of ['tea', 'milk']) await ada.add(title)
   await ada.says('Others online: 0. Some edits are only on this device.')
-  const link = ada.page.url()
+  const link = await ada.link()
   let [ben, cara] = await Promise.all([visit('ben', link), visit('cara', link)])
   for (const each of [ben, cara]) await each.lists('tea', 'milk')
   await ada.says('Others online: 2. You have no unshared edits.')

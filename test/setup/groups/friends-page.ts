@@ -90,6 +90,13 @@ export class Visit {
     return visit
   }
 
+  /** The link that the page offers for a friend. The page's address must not have its secret. */
+  async link(): Promise<string> {
+    const link = await this.page.locator('#invite[href]').getAttribute('href')
+    assert.doesNotMatch(this.page.url(), /secret=/)
+    return link ?? ''
+  }
+
   async add(title: string): Promise<void> {
     await this.page.getByLabel('New item').fill(title)
     await this.page.getByRole('button', { name: 'Add' }).click()

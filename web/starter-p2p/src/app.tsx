@@ -11,7 +11,6 @@ import { List } from './list.tsx'
 import { homePath, listPath, useRoute } from './route.ts'
 import { Toast } from './toast.tsx'
 
-/** Takes the link's secret out of the address bar. */
 const leaveLink = (opened: Group | undefined) =>
   location.replace(opened ? listPath(opened.id) : homePath)
 

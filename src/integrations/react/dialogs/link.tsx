@@ -3,17 +3,14 @@
  * sheet. The dialogs for sharing, inviting and linking a device all use it.
  */
 /** @jsxImportSource react */
-import { useState, type ReactNode } from 'react'
+import type { ReactNode } from 'react'
 import { renderSVG } from 'uqr'
-import { ActionButton } from './controls.tsx'
+import { CopyButton } from './copy-button.tsx'
 import { useDialogs } from './provider.tsx'
 
 export function Link({ link }: { readonly link: string }): ReactNode {
   const { words } = useDialogs()
-  // The link that was copied. If the dialog shows another link, the button says "Copy" again.
-  const [copied, setCopied] = useState<string>()
   const code = `data:image/svg+xml,${encodeURIComponent(renderSVG(link, { border: 4 }))}`
-  const copy = () => navigator.clipboard.writeText(link).then(() => setCopied(link))
   // `share` rejects when the user just closes the share sheet, which is no error.
   const send = () => void navigator.share({ url: link }).catch(() => {})
   return (
@@ -28,9 +25,7 @@ export function Link({ link }: { readonly link: string }): ReactNode {
           onFocus={event => event.target.select()}
         />
         {'share' in navigator && <button onClick={send}>{words.send}</button>}
-        <ActionButton className='primary' action={copy}>
-          {copied === link ? words.copied : words.copy}
-        </ActionButton>
+        <CopyButton className='primary' link={link} />
       </div>
     </>
   )

@@ -7,7 +7,9 @@
 import type { ReactNode } from 'react'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Group } from '../../../groups/api/groups.ts'
+import { unhidden } from '../page-link.ts'
 import { useLinkOpening } from '../use-links.ts'
+import { CopyButton } from './copy-button.tsx'
 import { useDialogs } from './provider.tsx'
 
 interface LinkOpenerProps {
@@ -18,7 +20,7 @@ interface LinkOpenerProps {
 
 /**
  * The screen of `useLinkOpening`, with its questions and errors. After an error, it links to the
- * address `home`. Replace the page's address in `onDone`, because the link in it has a secret.
+ * address `home`. Replace the page's address in `onDone`, so that the page leaves the link.
  *
  * @example const screen = <LinkOpener link={location.href} home='#/' onDone={opened => location.replace(`#/${opened?.id ?? ''}`)} />
  */
@@ -57,6 +59,7 @@ export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
             {asked.yes}
           </button>
           <button onClick={() => answer(false)}>{asked.no}</button>
+          {question === 'invitation' && <CopyButton link={unhidden(link)} />}
         </>
       )}
     </section>

@@ -183,7 +183,7 @@ const openingWords = (group: string, groups: string) => ({
   home: `All ${groups}`,
   askInvitation: {
     title: `You are invited to a ${group}`,
-    text: 'The invitation works only once. If a messenger shows this page, open it in your usual browser first.',
+    text: 'The invitation works only once. If a messenger shows this page, copy the link, and open it in your usual browser.',
     yes: `Join the ${group}`,
     no: 'Not now'
   },
