@@ -26,6 +26,7 @@ import { isReadOnly } from '../../store/peer/derived-invites.ts'
 import { cell, live, until, type Live } from '../../store/support/live.ts'
 import { AlbumRemote, type AlbumRemoteDependencies } from './album-remote.ts'
 import { joinBackup, splitBackup } from './backup-file.ts'
+import { withoutOrigin } from './backup-origin.ts'
 import { neededFiles } from './needed-files.ts'
 import { pathOfName } from './paths.ts'
 import { albumsOf, Sweeper, type SweeperDependencies } from './sweeper.ts'
@@ -360,7 +361,8 @@ export class RunningFiles {
         `No backup was made, because neither this device nor a reachable relay has ${missing.length} of the files. Try again when you are online.`,
         { details: { missing: missing.map(({ path }) => path) } }
       )
-    return { backup: joinBackup({ files, entries: new Blob(chunks) }), missing }
+    const entries = await withoutOrigin(new Blob(chunks))
+    return { backup: joinBackup({ files, entries }), missing }
   }
 
   /**

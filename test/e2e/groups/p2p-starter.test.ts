@@ -468,6 +468,7 @@ test('a backup file has no link, undoes no later delete, and gives an empty phon
   await ada.press('Close')
   const file = await save(ada)
   expect(readFileSync(file).includes(new URL(link).hash)).toBe(false)
+  expect(readFileSync(file, 'latin1')).not.toMatch(/group-[\da-f]{32}/)
   expect(readFileSync(file).includes('"Ada"')).toBe(true)
   await ada.press('Edit Milk', 'Delete item', 'List settings')
   await ada.page.locator('dialog [type=file]').first().setInputFiles(file)

@@ -148,3 +148,18 @@ test("a group's photo loses its position, and a backup keeps one that was asked 
   const texts = await Promise.all(added.map(async file => (await restored.files.get(file)).text()))
   expect(texts.map(bytes => bytes.includes('GPSLatitude'))).toEqual([false, true])
 })
+
+test("a backup has the origin of the rosters' key only if encrypted values need it", async () => {
+  const ada = await device(async () => [])
+  const hasOrigin = async () =>
+    (await (await ada.files.export()).backup.text()).includes(ada.peer.cluster)
+  await ada.peer.put('taxi', null, 'paid')
+  expect(await hasOrigin()).toBe(false)
+  const { backup } = await ada.files.export()
+  await ada.files.import(backup)
+  await expect((await device(async () => [])).files.import(backup)).rejects.toMatchObject({
+    code: 'ERR_STORE_CLUSTER'
+  })
+  await ada.peer.collection('notes', { of: encrypted(text(), keys) }).put('taxi', 'dear')
+  expect(await hasOrigin()).toBe(true)
+})

@@ -2,20 +2,20 @@
  * Implements `restoreGroup`, which opens a group's backup on any device.
  *
  * A backup has no link, so that a file which gets into other hands lets nobody in. It names its
- * group only by the group's *origin*, the cluster of the first link, which no later link changes.
- * If Ada's device has a group of that origin, the backup is merged into it. Otherwise it becomes a
- * new group, with a link and an origin of its own.
+ * group only by the group's *origin*, the cluster of the first link, which no later link changes,
+ * or by a hash of that. If Ada's device has a group of that origin, the backup is merged into it.
+ * Otherwise it becomes a new group, with a link and an origin of its own.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import { looksEncrypted } from '../../../store/peer/collections/encrypted.ts'
 import { renamed } from '../../../store/peer/move-group.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
-import { readBackup } from '../../../store/sync/device/backup-reader.ts'
+import { aliasOf } from '../../../store/sync/device/backup-format.ts'
 import type { CreateGroupOptions, Group, Groups, RestoredGroup } from '../../api/groups.ts'
 import { originOf } from '../../people/cards/signing.ts'
-import { isReserved } from '../../people/formats/edits-file.ts'
+import { isReserved } from '../../../store/support/reserved-keys.ts'
 import { joinBackup, splitBackup, type BackupParts } from '../../files/backup-file.ts'
+import { inspect } from '../../files/backup-origin.ts'
 import type { GroupFilesCalls } from '../../files/types.ts'
 
 /** The result of `openGroups`, with or without the option `files`. */
@@ -35,8 +35,8 @@ export async function restoreGroupIn(
       'ERR_OPTIONS',
       'This backup has files, so openGroups needs the option files.'
     )
-  const { origin, hasEncryptedValues } = await inspect(parts.entries)
-  const known = editableGroupOf(origin, await groups.list())
+  const { cluster, hasEncryptedValues } = await inspect(parts.entries)
+  const known = editableGroupOf(cluster, await groups.list())
   if (known !== undefined) {
     await importInto(groups, known, async () => backup)
     return { id: known.id, isNew: false }
@@ -60,25 +60,11 @@ export async function restoreGroupIn(
   return { id: group.id, isNew: true }
 }
 
-/** Reads the entries to their end, so that a damaged backup is refused before anything is stored. */
-async function inspect(backup: Blob): Promise<{ origin: string; hasEncryptedValues: boolean }> {
-  let origin = ''
-  let hasEncryptedValues = false
-  for await (const { head, entries } of readBackup(backup)) {
-    origin = head.cluster
-    hasEncryptedValues ||= entries.some(
-      ({ key, record }) =>
-        !isReserved(key) &&
-        record.siblings.some(({ value }) => value instanceof Uint8Array && looksEncrypted(value))
-    )
-  }
-  return { origin, hasEncryptedValues }
-}
-
 /** A viewer cannot import, and what a removed person imports would reach nobody. */
-function editableGroupOf(origin: string, all: readonly Group[]): Group | undefined {
+function editableGroupOf(cluster: string, all: readonly Group[]): Group | undefined {
+  const isNamed = (origin: string): boolean => cluster === origin || cluster === aliasOf(origin)
   const [group, ...others] = all.filter(
-    each => originOf(each) === origin && !each.isReadOnly && each.isRemoved !== true
+    each => isNamed(originOf(each)) && !each.isReadOnly && each.isRemoved !== true
   )
   if (others.length === 0) return group
   // Two links of one origin may have different members, so the choice decides who gets the data.

@@ -33,14 +33,8 @@ import { firstVisitSeal } from '../../../store/mailbox/member/handover.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
 import { keyBytes } from '../../../store/support/key-input.ts'
 import { currentEntries } from '../cards/directory.ts'
-import {
-  badFile,
-  bytesOf,
-  decodeEdits,
-  editIdOf,
-  isReserved,
-  type StoredEdit
-} from '../formats/edits-file.ts'
+import { isReserved } from '../../../store/support/reserved-keys.ts'
+import { badFile, bytesOf, decodeEdits, editIdOf, type StoredEdit } from '../formats/edits-file.ts'
 import type { PeopleHost } from '../records/host.ts'
 import { groupWithId, isOwner } from '../records/membership.ts'
 import { retryIfLeaderCloses, replicaEntries } from './replica-entries.ts'

@@ -37,7 +37,8 @@ import {
   receiptList,
   type MissingEdit
 } from './accept-edits.ts'
-import { editIdOf, isReserved, type StoredEdit } from '../formats/edits-file.ts'
+import { isReserved } from '../../../store/support/reserved-keys.ts'
+import { editIdOf, type StoredEdit } from '../formats/edits-file.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { groupWithId, membershipOf } from '../records/membership.ts'
 import { uploadedEntriesIn } from './uploaded-entries.ts'

@@ -13,6 +13,7 @@ import { position } from '../../../dynamo/core/ring/position.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { UnsentEdit } from '../../api/people.ts'
+import { isReserved } from '../../../store/support/reserved-keys.ts'
 import { textOf, utf8 } from '../../../store/support/text.ts'
 import {
   isCount,
@@ -99,12 +100,6 @@ export function editIdOf({ place, request, value }: StoredEdit): string {
 
 export const bytesOf = (text: string | undefined): Uint8Array | undefined =>
   text === undefined ? undefined : fromBase64Url(text)
-
-/** True for the keys of the library's own lists, such as the cards. No edit may touch those. */
-export function isReserved(key: Uint8Array): boolean {
-  const [list] = partsOf(key) ?? []
-  return list !== undefined && textOf(list)?.startsWith('dynamesh.') === true
-}
 
 export function encodeEdits(invite: Invite, edits: readonly StoredEdit[]): Blob {
   const file: EditsFile = { format: 1, group: groupIdOf(invite), edits }

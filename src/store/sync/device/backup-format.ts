@@ -10,7 +10,7 @@
  * A *grave* is the record that outlasts a garbage-collected tombstone, so that the deleted value is
  * not resurrected.
  */
-import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { concatBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import { backupBlockCopiesMax, nameBytesMax } from '../../../dynamo/core/limits.ts'
@@ -34,6 +34,7 @@ import {
 } from '../../../dynamo/protocol/wire/messages.ts'
 
 export interface BackupHead {
+  /** The cluster's name, or its {@link aliasOf}. */
   readonly cluster: string
   /** When the export began, by the wall clock and in cluster time. */
   readonly wallMs: number
@@ -87,6 +88,11 @@ export const blockCodec = rowCodec('a block', {
   ),
   graves: list(part(3, 'Grave', graveCodec), backupBlockCopiesMax)
 })
+
+/** A name by which a cluster knows its own backup, and which tells others nothing. */
+export function aliasOf(cluster: string): string {
+  return `alias-${toHex(sha256(encodeUtf8(`dynamesh backup alias 1 ${cluster}`)).subarray(0, 16))}`
+}
 
 export function copiesIn(entries: readonly BackupEntry[]): number {
   return entries.filter(({ isContinued }) => !isContinued).length

@@ -18,7 +18,13 @@
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { transferHintsMax } from '../../../dynamo/core/limits.ts'
 import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
-import { copiesIn, unknownCopies, type BackupEntry, type BackupHead } from './backup-format.ts'
+import {
+  aliasOf,
+  copiesIn,
+  unknownCopies,
+  type BackupEntry,
+  type BackupHead
+} from './backup-format.ts'
 import { readBackup } from './backup-reader.ts'
 import type { BackupSource, ImportOptions, ImportResult } from '../../api/device.ts'
 import type { MemberRun, Run } from '../../engine/driver/run.ts'
@@ -150,7 +156,8 @@ function checkHead(
   stale: ImportOptions['stale']
 ): boolean {
   const { options } = dependencies
-  if (cluster !== options.cluster && cluster !== options.firstCluster)
+  const origin = options.firstCluster || options.cluster
+  if (![options.cluster, origin, aliasOf(origin)].includes(cluster))
     throw new StoreError(
       'ERR_STORE_CLUSTER',
       `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`
