@@ -530,6 +530,14 @@ test('an invitation leaves the address while the page asks, and outlasts a reloa
   await ben.lists('Tea')
 })
 
+test("the lists are not in the store that the host's apps without a name share", async () => {
+  const ada = await newUser()
+  await ada.createList('Flat', 'Tea')
+  const names = (await ada.page.evaluate(() => indexedDB.databases())).map(({ name }) => name)
+  expect(names).toContainEqual(expect.stringMatching(/^dynamesh-groups-[\da-f]{16}$/))
+  expect(names).not.toContain('dynamesh-groups')
+})
+
 test('a newcomer saves no backup before the list has arrived', async () => {
   const ada = await newUser()
   await ada.createList('Flat', 'Tea')

@@ -20,8 +20,9 @@ export const groups = openGroups({
   history,
   notifications,
   files: groupFiles({ needed: neededFiles }),
-  // Apps in other folders of this host, as on GitHub Pages, have lists of their own.
-  name: folder === '/' ? undefined : folder,
+  // Keeps the lists apart from those of other apps on this host, as on localhost or GitHub Pages.
+  // Under another name a browser has other lists, so never change it once the app has users.
+  name: `my-app ${folder}`,
   relays: oldRelay ? [relay, oldRelay] : relay,
   logger
 })
