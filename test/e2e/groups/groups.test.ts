@@ -211,6 +211,30 @@ test('an edit that a neighbour has sent to its own relay still goes to the relay
   expect((await sync(page)).started).toEqual([])
 })
 
+test('an app that replaces its relay at once is told of the old one', async () => {
+  const page = await newTab()
+  const group = await create(page)
+  await (await likeOffline(page, group)).evaluate(peer => peer.stop())
+  expect(await sync(page)).toEqual({ unsynced: [], started: [group.invite.cluster] })
+  const next = await startRelay({ port: 0, host: '127.0.0.1' })
+  onTestFinished(() => next.stop())
+  const warningsWith = (...urls: string[]) =>
+    page.evaluate(
+      async given => {
+        const lines: unknown[] = []
+        const warn = (text: string, fields: unknown) => {
+          if (text.startsWith('the option relays')) lines.push(fields)
+        }
+        const logger = { ...console, warn }
+        await (await groupsTab.openGroups({ relays: given.urls, logger }).open(given.id)).stop()
+        return lines
+      },
+      { id: group.id, urls }
+    )
+  expect(await warningsWith(next.url, relay.url)).toEqual([])
+  expect(await warningsWith(next.url)).toEqual([{ old: new URL(relay.url).host }])
+})
+
 test('a home screen leaves a group to a tab that answers, and takes it from a suspended one', async () => {
   const suspended = await newTab()
   const group = await create(suspended)

@@ -35,7 +35,7 @@ import { mergeStorage } from '../../../store/peer/move-group.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
 import { checkLink, type LinkChangeOptions } from '../../../store/support/link-change.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
-import { reasonOf } from '../../../store/support/text.ts'
+import { reasonOf, urlOf } from '../../../store/support/text.ts'
 import type { FeatureHooks } from './features.ts'
 import type { GroupList } from './group-list.ts'
 import { hasSameLink, recordWithId, type GroupRecord, type GroupRecords } from './group-records.ts'
@@ -121,6 +121,7 @@ export class GroupPeers {
         const open = { peer, isForOneCall, linkChanges: new Mutex(), record }
         open.record = await this.#mergeStorages(record, peer)
         this.#track(open)
+        this.#warnOfLeftRelays(record)
         withPeople?.started(peer)
         for (const feature of this.#features) feature.started(open.record, peer)
         return peer
@@ -204,6 +205,22 @@ export class GroupPeers {
         await this.#checkLinks(open => open.record.id === record.id)
       }
     }
+  }
+
+  /**
+   * Tells the app's author that she has replaced all relays at once, so that nobody fetches what
+   * only the old ones have. This device does not go on reading them by itself: she may have dropped
+   * a relay because it has fallen into other hands.
+   */
+  #warnOfLeftRelays({ syncedRelays = [] }: GroupRecord): void {
+    const { relays, logger = consoleLogger } = this.#options
+    if (relays === undefined || syncedRelays.length === 0) return
+    const named = new Set([relays].flat().map(relay => urlOf(relay)?.host))
+    if (syncedRelays.some(relay => named.has(urlOf(relay)?.host))) return
+    logger.warn(
+      'the option relays lacks the relay that has this group: name the old one beside the new one until its edits and photos have moved',
+      { old: syncedRelays.map(relay => urlOf(relay)?.host).join(' ') }
+    )
   }
 
   /** Runs `work` under a Web Lock, so that only one tab at a time merges a group's storages. */
