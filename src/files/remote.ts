@@ -72,6 +72,8 @@ export interface FileState {
   readonly isDeleted?: boolean
   /** The device's user may not read the file. `isStored` is then true only for her own files. */
   readonly isForbidden?: boolean
+  /** Answers a delete that the server has noted, and carries out if the file stays unused. */
+  readonly isInTrash?: true
 }
 
 /**

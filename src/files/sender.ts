@@ -191,22 +191,22 @@ export class Sender {
     const { rows, cache, reconciler, deletions } = this.#dependencies
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.recordDelete(row.path)
-    // The next two cases are deletes for which the server has stored no tombstone (`isStored` is
-    // false). If the delete has a `sentAt`, the server did store a tombstone the first time, and a
-    // restore has lost it. The server declines now because the user no longer has the grant.
-    if (!state.isStored && row.sentAt !== undefined) {
-      const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
-      return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
-    }
-    // Otherwise the server never had the file. There is no tombstone that a restore could lose, so
-    // the row is removed.
-    if (!state.isStored)
-      return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))
     // The delete has freed space, so the files that the quota has refused are tried again.
-    if (isDelete(row))
+    if (isDelete(row) && (state.isStored || state.isInTrash))
       for (const { path, refusal } of rows.all())
         if (refusal?.code === 'ERR_QUOTA')
           await rows.change(path, now => ({ ...now, refusal: undefined }))
+    // The next two cases are deletes for which the server has stored no tombstone (`isStored` is
+    // false). If the delete has a `sentAt`, the server did store a tombstone the first time, and a
+    // restore has lost it. The server declines now because the user no longer has the grant.
+    if (!state.isStored && !state.isInTrash && row.sentAt !== undefined) {
+      const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
+      return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
+    }
+    // Otherwise the server never had the file, or keeps it in its trash. There is no tombstone that
+    // a restore could lose, so the row is removed.
+    if (!state.isStored)
+      return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))
     const mayHaveArrivedEarlier = state.wasStored === true || this.#failures > 0
     // An earlier attempt may have stored the file, and only its answer was lost. `isUndated` then
     // tells the reconciler that the file may be older than its `sentAt`, and so may be in a backup

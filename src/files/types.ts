@@ -156,10 +156,14 @@ export interface Files {
    * Deletes a file for everybody. Resolves when that is on this device's disk, also offline. The
    * delete is sent later. If this device has called `copy` for the file, that copy is sent first.
    *
-   * A delete is final. Other devices drop their copies when they next read the file online, so do
-   * not take files out of the server's folder by hand. The user's role and the option `mayDelete`
-   * decide which files she may delete. She may delete 10,000 files an hour, and further deletes
-   * wait.
+   * Under `startServer` with a `model`, a file of a collection's list first goes into a trash. Its
+   * space is free at once, but it can still be read. After 30 days it is deleted, unless an entry or
+   * a conflict of its team or user refers to it then. Encrypted entries do not count. Any other
+   * delete is final at once, as is that of a file in `publicGroups`, and `mesh.files.delete`.
+   *
+   * Other devices drop their copies when they next read a deleted file online, so do not take files
+   * out of the server's folder by hand. The user's role and the option `mayDelete` decide which
+   * files she may delete. She may delete 10,000 files an hour, and further deletes wait.
    *
    * @example await files.delete(photo)
    */

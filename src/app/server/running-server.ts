@@ -219,6 +219,7 @@ export class RunningServer {
     }
     replaced.teams?.stop()
     replaced.users.stop()
+    replaced.trash?.stop()
     this.#earlierActions = this.#stopWorkers(replaced).then(() => {})
   }
 
@@ -251,6 +252,7 @@ export class RunningServer {
     this.#isStopped = true
     this.#services.teams?.stop()
     this.#services.users.stop()
+    this.#services.trash?.stop()
     await this.#services.teams?.enforcement.stop()
     try {
       await this.#store.close()

@@ -9,7 +9,7 @@ import { withBackup, type UploadsBackup } from './backup/saved-uploads.ts'
 import { segmentOf, unfolded } from '../../files/reference.ts'
 import type { FileStorage } from '../files/server/file-storage.ts'
 import { folderStorage } from '../files/server/folder-storage.ts'
-import { filesHandler, type FilesHandler } from '../files/server/handler.ts'
+import { filesHandler, type FilesHandler, type InnerFilesHandler } from '../files/server/handler.ts'
 import type { HttpLogin } from '../http/options.ts'
 import { startBackground, type Background } from '../jobs/background.ts'
 import { declaredIn } from '../jobs/declarations.ts'
@@ -17,9 +17,10 @@ import { sessionHandlerOn, type SessionHandler, type Signer } from '../session/h
 import { filesPath, sessionPath } from '../session/mesh-paths.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import { listOf } from '../model/ids.ts'
-import type { AppRules } from '../model/rules.ts'
+import { checkedRules, type AppRules } from '../model/rules.ts'
 import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
 import type { UserServer } from '../members/erasure-types.ts'
+import { FileTrash } from '../erasure/file-trash.ts'
 import { serveUsersOn } from '../erasure/user-server.ts'
 import { sparedInRehearsal } from './rehearsal.ts'
 import type { ServerOptions } from './types.ts'
@@ -34,6 +35,7 @@ export interface ServicesHost extends Signer {
 export interface Services {
   readonly sessions: SessionHandler<unknown>
   readonly files: FilesHandler<unknown>
+  readonly trash: FileTrash | undefined
   readonly teams: InnerTeamServer | undefined
   readonly users: UserServer
   readonly actions: ActionServer | undefined
@@ -114,7 +116,18 @@ export function startServices(
       { peer, teams, namesUnder: host.namesUnder, onError, ...scriptGuards(options, serving) },
       work
     )
-    return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }
+    const trash = startTrash(host, peer, files as InnerFilesHandler, options)
+    return {
+      sessions,
+      files,
+      trash,
+      teams,
+      users,
+      actions,
+      background,
+      paths,
+      origins: origins ?? []
+    }
   } catch (error) {
     teams?.stop()
     users.stop()
@@ -130,6 +143,28 @@ function storageOf(
   if (given === undefined) return withBackup(folderStorage(uploads), backup?.uploads)
   // An app that writes its backup is no rehearsal.
   return backup === undefined ? sparedInRehearsal(given, peer) : given
+}
+
+/** Only a model says which entries can refer to a file, so an app without one has no trash. */
+function startTrash(
+  { namesUnder }: ServicesHost,
+  peer: Peer,
+  files: InnerFilesHandler,
+  { model, onError = printFailedSweep }: AnyServerOptions
+): FileTrash | undefined {
+  const collections = model && checkedRules(model).model?.collections
+  if (collections === undefined) return undefined
+  const trash = new FileTrash({ peer, namesUnder, collections, files })
+  files.useTrash(trash)
+  const report = (failure: unknown): void =>
+    void (async () => onError(failure))().catch(printFailedSweep)
+  void trash.keepSweeping(report)
+  return trash
+}
+
+function printFailedSweep(error: unknown): void {
+  // oxlint-disable-next-line no-console -- Nobody else would learn that deleted files are still there.
+  console.error('dynamesh: sweeping deleted files has failed, and is tried again:', error)
 }
 
 /**

@@ -114,6 +114,7 @@ function verdictOf(
       reservedKeys.jobs,
       reservedKeys.derived,
       reservedKeys.modelFields,
+      reservedKeys.fileTrash,
       reservedKeys.erasedEntries
     ].some(each => name.startsWith(each))
   if (isServerOnly) return rejected('Only the server writes here.')

@@ -120,24 +120,32 @@ test('an invited user shares tasks and photos', async () => {
   expect(server?.output).not.toMatch(/dependency scan|^\s+at /m)
 })
 
-test('a user removes the photo of another, and the server deletes it', async () => {
-  const stored = (): string[] => globSync('data/uploads/ben/tasks*/*', { cwd: app })
-  expect(stored()).toHaveLength(1)
+/** Waits until the server's log has the marks of so many photos in the trash. */
+async function trashHas(count: number): Promise<void> {
+  const marks = (): string[] =>
+    globSync(join(app, 'data/server/rows/*.log')).flatMap(
+      log => readFileSync(log, 'latin1').match(/"path":"[^"]+","deletedAt"/g) ?? []
+    )
+  await poll('the delete', () => new Set(marks()).size === count)
+}
+
+test('a user removes the photo of another, and the server keeps it in its trash', async () => {
   await ada.press('Buy tea', 'Remove photo')
-  await poll('the delete', () => stored().length === 0)
+  await trashHas(1)
+  expect(globSync('data/uploads/ben/tasks*/*', { cwd: app })).toHaveLength(1)
   await ben.page.getByRole('figure').waitFor({ state: 'detached' })
   await ada.sees('on the server')
 })
 
-test('the server deletes a photo that is replaced, and that of a deleted task', async () => {
-  const stored = (): string[] => globSync('data/uploads/*/tasks*/*', { cwd: app })
+test('the page deletes a photo that is replaced, and that of a deleted task', async () => {
   await ada.add('Paint')
   await ben.attachPhoto('Paint')
   await ada.seesPhoto()
   await ada.attachPhoto('Paint')
-  await poll('only her photo', () => /^data.uploads.ada[^,]+$/.test(stored().join()))
+  await trashHas(2)
+  await ada.sees('on the server')
   await ada.press('Paint', 'Delete')
-  await poll('the delete', () => stored().length === 0)
+  await trashHas(3)
   await ben.task('Paint').waitFor({ state: 'detached' })
   await ada.sees('on the server')
 })

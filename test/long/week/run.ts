@@ -160,7 +160,8 @@ async function bringBack(): Promise<void> {
 
   const undo = `dynamesh undo night.tar.gz --team ${flat.id} --only-deleted ${data}`
   await operator.types(undo, /1 to bring back, 0 to change, 0 to delete/, 64)
-  await operator.types(`${undo} --yes`, /1 file to bring back\ndone/)
+  // The photo is still in the server's trash, so no file has to come back.
+  await operator.types(`${undo} --yes`, /1 to bring back, .* unchanged\ndone/)
   await operator.types(`${undo} --yes`, /0 to bring back/)
   await isShown(flat, ada)
 

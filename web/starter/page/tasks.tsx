@@ -69,7 +69,7 @@ function Row({ id, task, taker, children }: RowProps) {
 
   /** A photo counts for the team's quota until its file is deleted, also if no task shows it. */
   async function freePhotoAfter(change: Promise<unknown>) {
-    // A delete is final, so it comes after the change, which may fail.
+    // The server keeps the file for 30 days, and for good if a task has it again by then.
     await change
     if (!task.photo || !session || !team.tasks) return
     // A teammate can put any reference into a task, also that of a photo in another of your teams.

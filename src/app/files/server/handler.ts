@@ -40,7 +40,7 @@ import {
   type FileGroupOptions
 } from './stored-files.ts'
 import { Uploads } from './uploads.ts'
-import type { TeamQuotas } from './usage.ts'
+import type { TeamQuotas, Trash } from './usage.ts'
 
 /**
  * A function that answers a request, and never rejects. It also has methods for your own server
@@ -97,6 +97,8 @@ export interface InnerFilesHandler extends FilesHandler {
   /** The paths of a user's files, including those that are half uploaded. */
   filesOf(user: string): Promise<readonly string[]>
   eraseDeleted(user: string): Promise<void>
+  /** From now on, a device's delete only puts the file into `trash`, if that takes it. */
+  useTrash(trash: Trash): void
   /**
    * From now on, uploads are also checked against `teamQuotas`. Returns a function that lists the
    * bytes of a user's files by group, by which those quotas are recounted.
@@ -237,6 +239,15 @@ export function filesHandler<Extra = void>(
     const isAllowedByOption = mayDelete === 'writers' || (mayDelete === 'owner' && isOwn)
     if (isGranted && isAllowedByOption) {
       countDelete(caller.user)
+      const { trash } = files.usage
+      // Anybody can fetch a public file, so its delete must not wait.
+      if (trash?.takes(path) === true && !settings.isPublic(group)) {
+        await trash.add(path)
+        files.usage.trashed(path)
+        // `isStored: false` says that there is no tombstone. So the device forgets its delete, and
+        // shows the file again if its entry comes back.
+        return Response.json({ isStored: false, isDeleted: true, isInTrash: true })
+      }
       await files.delete({ path })
       return Response.json({ isStored: true, isDeleted: true })
     }
@@ -315,6 +326,7 @@ export function filesHandler<Extra = void>(
     deleteGroup: (group: unknown, given?: unknown) => files.deleteGroup(group, given),
     filesOf: (user: string) => files.pathsOf(user),
     eraseDeleted: (user: string) => files.eraseDeleted(user),
+    useTrash: (trash: Trash) => void (files.usage.trash = trash),
     shareWith: (teamQuotas: TeamQuotas) => {
       files.usage.teamQuotas = teamQuotas
       return (user: string) => files.usage.groupsOf(user)

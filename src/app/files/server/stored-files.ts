@@ -229,6 +229,7 @@ export class StoredFiles {
   }
 
   async eraseDeleted(user: string): Promise<void> {
+    await this.usage.trash?.empty(segmentOfUser(user))
     await this.storage.extended?.eraseDeleted?.(segmentOfUser(user))
   }
 

@@ -11,6 +11,9 @@
  * Each file belongs to a list, such as a team's, which is called its *group*. If that team has a
  * quota, the file counts against the team's quota, and not against the user's. A tiny file counts
  * as a minimum size (`countedBytes`), so a quota also limits the number of files.
+ *
+ * A file in the *trash* is deleted but still stored, and does not count. Ada could then store any
+ * amount by uploading and deleting. So only one quota's worth of her files there is exempt.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -49,6 +52,16 @@ export interface TeamQuotas {
    * The bytes that the user cannot delete, because she has left their team or lost her role there.
    */
   inaccessibleBytes(user: string, groups: Groups): Promise<number>
+}
+
+/** Keeps the files that devices delete for a while (`../../erasure/file-trash.ts`). */
+export interface Trash {
+  takes(path: string): boolean
+  add(path: string): Promise<void>
+  /** The files of a user, who is named as in the first segment of their paths. */
+  pathsOf(user: string): Promise<readonly string[]>
+  /** Deletes the user's files that no entry refers to, without waiting any longer. */
+  empty(user: string): Promise<void>
 }
 
 interface Reservation {
@@ -90,6 +103,8 @@ class UserUsage {
   readonly changes = new Map<string, number | undefined>()
   /** The bytes of each stored file, by path. */
   sizes = new Map<string, number>()
+  /** The exempt bytes in the trash, by the name of their team's quota, or `undefined` for her own. */
+  readonly exemptBytes = new Map<string | undefined, number>()
 
   /** Records the size of a stored file, or with `undefined` that the file is gone. */
   set(path: string, bytes: number | undefined): void {
@@ -108,6 +123,7 @@ class UserUsage {
 
 export class Usage {
   teamQuotas: TeamQuotas | undefined
+  trash: Trash | undefined
   readonly #storage: FileStorage
   readonly #bytesMax: number
   #users = new RecentMap<string, UserUsage>(usersMax)
@@ -226,6 +242,23 @@ export class Usage {
     this.#notifyTeam(path)
   }
 
+  trashed(path: string): void {
+    const usage = this.#users.get(userOf(path))
+    if (usage !== undefined) this.#exempt(usage, path)
+    this.#notifyTeam(path)
+  }
+
+  /** Stops counting a file in the trash, unless a whole quota of such files is exempt already. */
+  #exempt(usage: UserUsage, path: string): void {
+    const bytes = usage.sizes.get(path)
+    if (bytes === undefined) return
+    const quota = this.teamQuotas?.quotaOfGroup(groupNameOf(path))
+    const exemptBytes = (usage.exemptBytes.get(quota?.name) ?? 0) + countedBytes(bytes)
+    if (exemptBytes > (quota?.bytesMax ?? this.#bytesMax)) return
+    usage.exemptBytes.set(quota?.name, exemptBytes)
+    usage.set(path, undefined)
+  }
+
   /** Drops the cached usage, so that the storage is listed again. */
   reset(): void {
     this.#users = new RecentMap(usersMax)
@@ -295,10 +328,14 @@ export class Usage {
         unfinished.set(path, { bytes, expiresAt: startedAt + leftMs })
     }
     const sizes = await this.#storage.sizes(user)
+    // While the trash cannot be read, its files count, so that uploads go on during an outage.
+    const trashed = sizes.size === 0 ? [] : await this.trash?.pathsOf(user).catch(() => [])
     const changesMeanwhile = [...changes]
     // The usage is rebuilt from the listing, and then from the changes that it may have missed.
     Object.assign(usage, { sizes: new Map(), groups: new Map(), listing: undefined })
     for (const [path, bytes] of [...sizes, ...changesMeanwhile]) usage.set(path, bytes)
+    usage.exemptBytes.clear()
+    for (const path of trashed ?? []) this.#exempt(usage, path)
     usage.listedAt = performance.now()
     usage.listingTookMs = usage.listedAt - startedAt
   }
