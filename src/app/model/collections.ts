@@ -79,7 +79,8 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
       model.page?.can(team, name, { verb, entry, field }) ?? true
     const options = optionsOf(
       collection,
-      () => model.page && { ...model.page, peerId: peer.peerId }
+      () => model.page && { ...model.page, peerId: peer.peerId },
+      collections
     )
     // Shared text (Yjs) has no options and no collection, so the app gets only the name of its
     // list.

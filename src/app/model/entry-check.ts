@@ -15,8 +15,9 @@ import type { CollectionOptions, EntryWrite } from '../../store/api/collections.
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import type { Schema } from '../../store/crdt/schema.ts'
 import { writeStep } from '../../store/support/write-step.ts'
+import { foreignFilesIn } from './file-owners.ts'
 import { teamOfName } from './ids.ts'
-import type { CheckedCollection, Limits, PageUser } from './checked-model.ts'
+import type { CheckedCollection, CheckedModel, Limits, PageUser } from './checked-model.ts'
 import {
   permissionErrorOf,
   writeToValidate,
@@ -35,7 +36,8 @@ type Writer = () => (PageUser & { readonly peerId: string }) | undefined
 
 export function optionsOf(
   collection: CheckedCollection,
-  writer?: Writer
+  writer?: Writer,
+  collections: CheckedModel['collections'] = new Map()
 ): CollectionOptions<unknown> | undefined {
   const { name, options, schema } = collection
   const rejection = (reason: string, cause?: unknown): StoreError =>
@@ -47,7 +49,7 @@ export function optionsOf(
   const check = (write: EntryWrite): typeof writeStep | undefined => {
     let verdict: Verdict
     try {
-      verdict = verdictOn(collection, write, writer?.(), steps)
+      verdict = verdictOn(collection, write, writer?.(), steps, collections)
     } catch (cause) {
       throw rejection(
         isAsynchronyError(cause) ? cause.message : 'The rule for this change has failed.',
@@ -78,7 +80,8 @@ function verdictOn(
   collection: CheckedCollection,
   { list, id, siblings, value, expiresAt, deleted }: EntryWrite,
   page: ReturnType<Writer>,
-  steps: EditSteps
+  steps: EditSteps,
+  collections: CheckedModel['collections']
 ): Verdict {
   const written = unsentSiblingOf(value)
   // `keptExpiryMs` is 0 for an entry that never expires.
@@ -94,6 +97,8 @@ function verdictOn(
       const bytes = deleted?.()
       return bytes && [unsentSiblingOf(bytes)]
     },
+    foreignFilesIn: each =>
+      checksFiles(collection, siblings, page) ? foreignFilesIn(collections, list, each) : [],
     setsExpiry: (expiresAt ?? Infinity) < oldExpiresAt
   })
   const schemaError = schemaErrorOf(write)
@@ -117,6 +122,16 @@ function verdictOn(
   const edit = { ...stepEditOf(write, limits, who), known }
   return steps.begins(JSON.stringify([list, id]), edit) ? writeStep : undefined
 }
+
+/**
+ * Without `siblings`, only the server can tell whether a reference is new. And a back end may show a
+ * team's photo in a user's list or a public one, as a derived list does.
+ */
+const checksFiles = (
+  { audience }: CheckedCollection,
+  siblings: EntryWrite['siblings'],
+  page: ReturnType<Writer>
+): boolean => siblings !== undefined && (page !== undefined || audience === 'team')
 
 function stepEditOf(
   { id, effect, written }: WriteToValidate,

@@ -3,7 +3,8 @@
  * the server does it again (`../validation/`). There are three checks:
  *
  * - `unknownSchemaOf`: the write needs a later model than this one.
- * - `schemaErrorOf`: the write breaks its collection's type, schema or size limit.
+ * - `schemaErrorOf`: the write breaks its collection's type, schema or size limit, or adds a
+ *   reference to a file of another team or user.
  * - `permissionErrorOf`: the write exceeds the *limits* of its writer's role, which say whether she
  *   may add, edit and delete, in which fields, and on which condition `if`.
  *
@@ -36,6 +37,8 @@ export interface WriteToValidate extends EntryChange {
   readonly earlier?: readonly EarlierField[] | undefined
   /** What this writer has last deleted under the key, if that is known. */
   readonly deleted?: (() => EntryChange['before'] | undefined) | undefined
+  /** Finds the files of other teams and users in a value. */
+  readonly foreignFilesIn?: (value: unknown) => readonly string[]
   /** `undefined` where the bytes say nothing: for encrypted entries and shared text. */
   readonly effect: WriteEffect | undefined
 }
@@ -80,12 +83,33 @@ export function unknownSchemaOf({
  * called if a value breaks the schema only by such earlier faults.
  */
 export function schemaErrorOf(write: WriteToValidate, onOldIssue?: () => void): string | undefined {
-  const error = addedFaultOf(write, onOldIssue)
+  const faultOf = (each: WriteToValidate): string | undefined =>
+    addedFaultOf(each, onOldIssue) ?? foreignFileErrorOf(each)
+  const error = faultOf(write)
   const isAdd = write.before.every(({ value }) => value === undefined)
   // A refused add may be the undo of a delete. It is then checked again, as an edit of the deleted
   // value.
   const before = error !== undefined && isAdd ? write.deleted?.() : undefined
-  return before ? addedFaultOf(writeToValidate({ ...write, before }), onOldIssue) : error
+  return before ? faultOf(writeToValidate({ ...write, before })) : error
+}
+
+/**
+ * Ben puts the reference of a photo in Ada's other team into a card that they share. Her "Remove
+ * photo" would then delete that photo, and a hook would mail it to him. So no write may add such a
+ * reference. One that the entry has already may stay.
+ */
+function foreignFileErrorOf({
+  foreignFilesIn,
+  written,
+  effect
+}: WriteToValidate): string | undefined {
+  if (foreignFilesIn === undefined || written.value === undefined || effect === undefined)
+    return undefined
+  const isNew = (path: string): boolean =>
+    !foreignFilesIn([effect.before(), effect.dismissed()]).includes(path)
+  return foreignFilesIn(effect.valuesToFit()).some(isNew)
+    ? 'The file belongs to another team or user. Store a copy, from files.copy(file, list).'
+    : undefined
 }
 
 /** Returns the message for a fault of type, size or schema that this write adds to the entry. */

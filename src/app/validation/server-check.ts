@@ -24,6 +24,7 @@ import { isHistory } from '../keys/history-names.ts'
 import type { Access } from '../model/access.ts'
 import type { CheckedRules } from '../model/rules.ts'
 import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
+import { foreignFilesIn } from '../model/file-owners.ts'
 import { warnOfInvalidEntry } from '../model/invalid-entries.ts'
 import {
   permissionErrorOf,
@@ -132,7 +133,7 @@ function verdictOf(
     return needsLaterModel(checked, "The server's model does not let your role write here.")
   if (isAddressList(toMapKey(list))) return rejected(faultOfAddress(collection, checked, roles))
   const keyFault = faultOfKey(collection, checked)
-  return rejected(keyFault) ?? verdictOnEntry(collection, checked, roles, memory)
+  return rejected(keyFault) ?? verdictOnEntry(model, collection, checked, roles, memory)
 }
 
 /**
@@ -176,6 +177,7 @@ function faultOfKey(
 }
 
 function verdictOnEntry(
+  { collections }: CheckedModel,
   collection: CheckedCollection,
   checked: CheckedWrite,
   roles: readonly (string | undefined)[],
@@ -190,11 +192,13 @@ function verdictOnEntry(
   // first. Otherwise a modified client could pick a coordinator that has missed the entry, and pass
   // a forbidden edit off as an add.
   if (limited.length > 0 && checked.mayLag) return mustAskOtherServers
+  const list = textOf(partsOf(key)?.[0] ?? key) ?? ''
   const write = writeToValidate({
     ...changeOf(checked),
     collection,
     id: textOf(partsOf(key)?.[1] ?? key) ?? '',
     peerId: checked.client,
+    foreignFilesIn: value => foreignFilesIn(collections, list, value),
     earlier: earlier.get(collection.name),
     deleted: () => deletedFaults.of(checked.client, key),
     setsExpiry: (recordExpiryMs(after) ?? Infinity) < (recordExpiryMs(before) ?? Infinity)

@@ -1,5 +1,4 @@
 /** One team's tasks. An edit is on the screen at once, so the page keeps no copy of the data. */
-import { isFileOf } from 'dynamesh/files'
 import { useFile } from 'dynamesh/files/react'
 import { useActions, useEntries } from 'dynamesh/react'
 import { useTeamEdits } from 'dynamesh/teams/react'
@@ -71,9 +70,7 @@ function Row({ id, task, taker, children }: RowProps) {
   async function freePhotoAfter(change: Promise<unknown>) {
     // The server keeps the file for 30 days, and for good if a task has it again by then.
     await change
-    if (!task.photo || !session || !team.tasks) return
-    // A teammate can put any reference into a task, also that of a photo in another of your teams.
-    if (isFileOf(task.photo, { group: team.tasks.list })) await session.files.delete(task.photo)
+    if (task.photo) await session?.files.delete(task.photo)
   }
 
   return (

@@ -36,7 +36,8 @@ const unchanged = (value: unknown): unknown => value
  * finds the entry at the destination already, and so needs the right to edit it there.
  *
  * Files, shared text and the entry's history stay where they are. Histories and hooks see a delete
- * and a new entry. To publish only chosen fields, `put` them instead.
+ * and a new entry. A model refuses to move a file's reference to another team or user, so replace it
+ * in `change` with one from `files.copy`. To publish only chosen fields, `put` them instead.
  *
  * @example await moveEntry(items, 'milk', { to: items.in('bought'), change: item => ({ ...item, done: true }) })
  */

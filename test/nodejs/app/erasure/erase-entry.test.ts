@@ -161,7 +161,9 @@ test('the files of its value, conflicts and history go, but no shared or foreign
   )
   const { plain } = firmOf(mesh.peer)
   await customers.in('2026').put('2', { ...cara, photo: logo })
-  for (const photo of [old, logo, foreign, null]) await customers.put('1', { ...cara, photo })
+  // The model refuses a foreign reference, but an entry of an earlier release may have one.
+  const unchecked = mesh.peer.collection('customers', { of: customer }).in('firm')
+  for (const photo of [old, logo, foreign, null]) await unchecked.put('1', { ...cara, photo })
   await plain.put('1', cara)
   await editApart(plain, '1', { photo: lost }, { photo: shown })
   for (const collection of [customers, plain]) await eraseEntry(mesh.peer, collection, '1')
