@@ -287,7 +287,7 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    *
    * @throws StoreError `ERR_BACKUP_INCOMPLETE`, once all has stopped, if the continuous backup may
    * lack something. Keep the folder then.
-   * @example process.once('SIGTERM', () => void mesh.stop().then(() => process.exit()))
+   * @example await mesh.stop()
    */
   stop(this: void): Promise<void>
 }
