@@ -53,7 +53,8 @@ export class LastDelivery {
 
   /** Says what would be lost if the process or the page ended now, unless the app knows that. */
   get loss(): StoreError | undefined {
-    const loss = this.#count()
+    // A call that nobody has awaited is not in the outbox yet, and ends with the process too.
+    const loss = { ...this.#count(), ...(!this.#peer.isStopped && { unsent: this.#left() }) }
     if (this.#isSettled || loss.unsent + loss.refused === 0) return undefined
     return lossError(loss, this.#peer.run.options.isScript ? wording.folder : wording.memory)
   }

@@ -105,13 +105,17 @@ test.for([false, true])(
   }
 )
 
-test('a script that exits without a stop fails for its unsent write', async () => {
+test.each([
+  "await peer.put('order', null, 'tea')",
+  "peer.put('order', null, 'tea')",
+  "peer.collection('orders', { of: text() }).put('1', 'tea')"
+])('a script that exits without a stop fails for its unsent write: %s', async write => {
   const [join] = await serverThatIsDown()
   const entry = new URL('../../../../src/entry/nodejs.ts', import.meta.url).href
   const program = `
-    import { createPeer } from ${JSON.stringify(entry)}
+    import { createPeer, text } from ${JSON.stringify(entry)}
     const peer = await createPeer({ cluster: 'test', storage: 'memory', join: '${join}', timeoutMs: 200 })
-    await peer.put('order', null, 'tea')
+    ${write}
     process.exit()`
   const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program])
   expect([status, String(stderr)]).toEqual([1, expect.stringContaining('ERR_UNSENT_WRITES')])
