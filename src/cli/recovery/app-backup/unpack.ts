@@ -79,7 +79,7 @@ export async function checkApp(
       if (header.name !== appNames.restored) terminal.redraw(`checking: ${++files} files`)
     }
   } catch (error) {
-    throw isStoreError(error) ? error : damaged(file, reasonOf(error))
+    throw isStoreError(error) ? error : damaged(file, reasonOf(error) || 'it ends too early')
   } finally {
     terminal.redraw('')
   }
