@@ -14,7 +14,9 @@ import { chunkBytes } from './chunks.ts'
 /** The marker `FF E1`, and then the segment's length, which counts itself but not the marker. */
 const headerBytes = 4
 const segmentBytesMax = 2 + 0xffff
-const exifSignature = 'Exif\0\0'
+/** One more byte follows, which is usually 0. */
+const exifSignature = 'Exif\0'
+const exifHeaderBytes = 6
 /** The signatures of XMP, and of the segments in which a long XMP goes on, both begin like this. */
 const xmpSignature = 'http://ns.adobe.com/x'
 
@@ -44,13 +46,15 @@ export async function withoutLocation(blob: Blob): Promise<Blob> {
   return new Blob([...parts, blob.slice(copiedTo)], { type: blob.type })
 }
 
-/** Yields the content of each whole segment of Exif or XMP that begins in this chunk. */
+/** Yields the content of each segment of Exif or XMP that begins in this chunk. */
 function* segmentsIn(chunk: Uint8Array, start: number): Generator<Span> {
   for (let at = chunk.indexOf(0xff, start); at >= 0 && at < chunkBytes;) {
     let next = at + 1
     if (chunk[at + 1] === 0xe1) {
-      const end = at + 2 + (chunk[at + 2] ?? 0) * 256 + (chunk[at + 3] ?? 0)
-      if (end <= chunk.length && kindOf(chunk.subarray(at + headerBytes, end)) !== undefined) {
+      // A file may be cut off inside a segment, behind its position.
+      const length = (chunk[at + 2] ?? 0) * 256 + (chunk[at + 3] ?? 0)
+      const end = Math.min(at + 2 + length, chunk.length)
+      if (kindOf(chunk.subarray(at + headerBytes, end)) !== undefined) {
         yield [at + headerBytes, end]
         next = end
       }
@@ -66,12 +70,18 @@ function kindOf(segment: Uint8Array): 'exif' | 'xmp' | undefined {
 }
 
 /** Overwrites the position in a segment, with zeros or with spaces. Returns false if it has none. */
-function blankPosition(segment: Uint8Array): boolean {
+function blankPosition(segment: Uint8Array, isThumbnails = false): boolean {
   const isExif = kindOf(segment) === 'exif'
-  const content = isExif ? segment.subarray(exifSignature.length) : segment
-  const spans = isExif ? positionInExif(content) : positionInXmp(content)
-  for (const [start, end] of spans) content.fill(isExif ? 0 : 0x20, start, end)
-  return spans.length > 0
+  const content = isExif ? segment.subarray(exifHeaderBytes) : segment
+  // Exif can hold XMP too.
+  const inXmp = positionInXmp(content)
+  const inExif = isExif ? positionInExif(content) : []
+  for (const [start, end] of inXmp) content.fill(0x20, start, end)
+  for (const [start, end] of inExif) content.fill(0, start, end)
+  // Exif can hold a thumbnail, which is a JPEG with segments of its own.
+  const inner = isExif && !isThumbnails ? [...segmentsIn(content, 0)] : []
+  const blanked = inner.filter(([from, to]) => blankPosition(content.subarray(from, to), true))
+  return inXmp.length + inExif.length + blanked.length > 0
 }
 
 const entryBytes = 12
@@ -117,11 +127,11 @@ function positionInExif(tiff: Uint8Array): Span[] {
   )
 }
 
-/** Such as `exif:GPSLatitude`, or a drone's `drone-dji:Latitude`. */
-const propertyName = String.raw`(?!xmlns:)[\w-]+:(?:gps\w*|latitude|longitude)`
+/** Such as `exif:GPSLatitude`, a drone's `drone-dji:Latitude`, or `dwc:decimalLatitude`. */
+const propertyName = String.raw`(?!xmlns:)(?:[\w.-]{1,64}:)?(?:gps\w*|(?:decimal)?(?:latitude|longitude))`
 /** XMP may write a property as an attribute or as an element. */
 const POSITION = new RegExp(
-  String.raw`\s${propertyName}\s*=\s*(?:"[^"<]*"|'[^'<]*')|<(${propertyName})(?:\s[^<>]*)?>[^<]*</\1\s*>`,
+  String.raw`\s${propertyName}\s*=\s*(?:"[^"<]*"|'[^'<]*')|<(${propertyName})(?:\s[^<>]*)?(?<!/)>[^]{0,512}?</\1\s*>`,
   'gi'
 )
 

@@ -48,7 +48,30 @@ test('an appended JPEG loses its position too, also where a chunk ends', async (
   }
 })
 
-test('a file that is no JPEG, or is cut off in its Exif, stays as it is', async () => {
+const segmentOf = (...parts: readonly (string | Buffer)[]) => {
+  const content = Buffer.concat(parts.map(part => Buffer.from(part)))
+  const length = content.length + 2
+  return Buffer.concat([Buffer.of(0xff, 0xd8, 0xff, 0xe1, length >> 8, length & 0xff), content])
+}
+
+test('the thumbnail inside Exif loses its position, and so does a file that is cut off', async () => {
+  const clean = await blanked(photo)
+  expect(await blanked(segmentOf('Exif\0\0', photo))).toEqual(segmentOf('Exif\0\0', clean))
+  const cutAt = photo.indexOf('2,17.664E') + 60
+  expect(await blanked(photo.subarray(0, cutAt))).toEqual(clean.subarray(0, cutAt))
+})
+
+test.each([
+  '<exif:GPSLatitude rdf:parseType="Resource"><rdf:value>48.858</rdf:value></exif:GPSLatitude>',
+  '<exif:GPSLatitude><![CDATA[48.858]]></exif:GPSLatitude>',
+  '<GPSLatitude xmlns="http://ns.adobe.com/exif/1.0/">48.858</GPSLatitude>',
+  ' dwc:decimalLatitude="48.858"'
+])('XMP loses a position that is written as %s', async property => {
+  const around = (text: string) => segmentOf('http://ns.adobe.com/xap/1.0/\0<a>', text, '</a>')
+  expect(await blanked(around(property))).toEqual(around(' '.repeat(property.length)))
+})
+
+test('a file that is no JPEG, or is cut off before its position, stays as it is', async () => {
   const archive = Buffer.concat([Buffer.from('PK'), photo])
   const cuts = [0, 2, 3, 5, 12, 100].map(bytes => photo.subarray(0, bytes))
   for (const bytes of [archive, ...cuts]) expect(await blanked(bytes)).toEqual(bytes)
