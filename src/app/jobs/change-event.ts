@@ -30,9 +30,9 @@ export interface EventHeader extends ChangeOrigin {
   /** True if the collection has a *hook*, an app's function that runs after each write. */
   readonly hasHook: boolean
   /**
-   * True if the change has a field that the app has dropped from its model. A back end that meets
-   * an unknown field normally takes its own model for outdated, and waits for a deploy. With this
-   * flag it does not wait, because no deploy will bring the field.
+   * True if the change sets a field or a value that the app has dropped from its model. A back end
+   * that meets an unknown one normally takes its own model for outdated, and waits for a deploy.
+   * With this flag it does not wait, because no deploy will bring it.
    *
    * The server that captures the write sets the flag, if its own model lacks the field and the
    * write is a page's or its own. Neither of those needs a newer model than that server's.

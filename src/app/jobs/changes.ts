@@ -137,8 +137,8 @@ export class Changes {
     // - The event has a field, a version or a value that this model does not know. When the time is
     //   up, it is decoded as far as the model goes.
     //
-    // An event with `isUndeclared` does not wait for its unknown field. The app has dropped that
-    // field, so no deploy will bring it.
+    // An event with `isUndeclared` does not wait for the unknown field or value that it sets. The
+    // app has dropped that, so no deploy will bring it.
     const mayWait = environment.wallMs() - event.at <= waitMsMax
     const lacksChunk = chunks.length <= keys.length
     if (collection?.options === undefined || lacksChunk) {
@@ -148,7 +148,7 @@ export class Changes {
       )
     }
     if (mayWait && event.isUndeclared !== true && exceedsModel(collection, event))
-      throw missingError(`a field or a version of ${collection.name} that a change has`)
+      throw missingError(`a field, a value or a version of ${collection.name} that a change sets`)
     if (mayWait && hasUnknownValue(collection, event) && (await this.#isOutdated()))
       throw missingError(`a value of a field of ${collection.name} that a change has`)
 
@@ -183,8 +183,8 @@ export class Changes {
 
   /**
    * True if the back end that started last has a newer model than this one. Only then is an unknown
-   * value, such as a new status of an order, worth waiting for. Otherwise the app has dropped that
-   * value (`deployed-revision.ts`).
+   * value that the entry had before the change worth waiting for. Otherwise the app has dropped
+   * that value (`deployed-revision.ts`).
    */
   async #isOutdated(): Promise<boolean> {
     const { model } = this.#dependencies

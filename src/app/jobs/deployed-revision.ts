@@ -3,7 +3,7 @@
  * start of a back end.
  *
  * `changes.ts` needs it when a back end is about to call a hook for an entry that its own model
- * does not allow, such as an order with the unknown status `'paid'`. If the stored revision is
+ * did not allow before the change, as with the unknown status `'paid'`. If the stored revision is
  * above this back end's, a deploy may be adding that status, and the call waits for a newer back
  * end. Otherwise a deploy has dropped the status, and waiting would not help.
  */

@@ -10,6 +10,7 @@
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import { emptyRecord, type WholeRecord } from '../../dynamo/core/versions/record.ts'
+import type { WriteEffect } from '../../store/api/write-effect.ts'
 import { changeOf, effectOf } from '../../store/peer/collections/write-effect.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
 import { unknownSchemaOf } from '../model/validate.ts'
@@ -17,20 +18,25 @@ import type { Siblings } from './change-event.ts'
 
 /**
  * True if the write needs a later model: the entry has a higher schema version than this model, or
- * the write sets a field that this model neither declares nor lists as `dropped`.
+ * the write sets a field that this model neither declares nor lists as `dropped`, or a value that
+ * this model cannot read. Say that Ada's machine sets an order to `'paid'`, a status that Ben's
+ * machine lacks. Hers would not have encoded that value unless its model had it.
  */
 export function exceedsModel(collection: CheckedCollection, { before, after }: Siblings): boolean {
   const { options } = collection
-  // A codec decodes a whole value, whatever fields it has.
-  if (options?.of === undefined) return false
+  if (options === undefined) return false
   const written = after.find(({ dot }) =>
     before.every(old => formatDot(old.dot) !== formatDot(dot))
   )
-  if (written === undefined) return false
+  if (written?.value === undefined) return false
   try {
     const change = changeOf({ before: recordOf(before), after: recordOf(after), written })
     const effect = effectOf(options, change)
-    return unknownSchemaOf({ collection, written: change.written, effect }) !== undefined
+    // A codec decodes a whole value or none of it, whatever fields it has.
+    if (options.of === undefined) return !effect.isReadable()
+    if (unknownSchemaOf({ collection, written: change.written, effect }) !== undefined) return true
+    // The values of an earlier version need not fit today's type.
+    return effect.version() === (options.version ?? 1) && hasMisreadValue(effect)
   } catch {
     // The value is malformed, and waiting for a deploy would not repair it. The error is not passed
     // on, because this also runs while a server coordinates a write, which must not throw.
@@ -45,10 +51,7 @@ export function hasUnknownValue(
 ): boolean {
   if (options === undefined) return false
   // Each concurrent value is validated as if it were the entry's first write, so that fields from
-  // earlier writes count too. A *misfit* is a place where the value does not match the model. Two
-  // kinds of misfit do not count here: a field that the model does not know at all, which is left
-  // to `exceedsModel`, and a fault that is only in the CRDT's metadata, and not in the value
-  // itself.
+  // earlier writes count too.
   const isMisread = (siblings: Siblings['before']): boolean =>
     siblings.some(written => {
       if (written.value === undefined) return false
@@ -56,14 +59,19 @@ export function hasUnknownValue(
         options,
         changeOf({ before: recordOf([]), after: recordOf(siblings), written })
       )
-      return (
-        !effect.isReadable() ||
-        effect.misfits().some(({ isUnknown, isMetadata }) => !isUnknown && !isMetadata)
-      )
+      return !effect.isReadable() || hasMisreadValue(effect)
     })
   // The event shows the entry both before and after the change, so both must be readable.
   return isMisread(after) || isMisread(before)
 }
+
+/**
+ * A *misfit* is a place where the written value does not match the model. Two kinds of misfit do
+ * not count here: a field that the model does not know at all, and a fault that is only in the
+ * CRDT's metadata, and not in the value itself.
+ */
+const hasMisreadValue = (effect: WriteEffect): boolean =>
+  effect.misfits().some(({ isUnknown, isMetadata }) => !isUnknown && !isMetadata)
 
 /** Wraps an event's siblings as a stored record, which is what the validation functions take. */
 function recordOf(siblings: Siblings['before']): WholeRecord {

@@ -47,7 +47,7 @@ const historyBugs: readonly PlantedBug[] = [
     name: 'old-model-decodes-new-field',
     breaks: 'in a rolling deploy, the change of a new field has no call',
     file: 'app/jobs/unknown-fields.ts',
-    find: 'if (written === undefined) return false',
+    find: 'if (written?.value === undefined) return false',
     replace: 'return false'
   }
 ]

@@ -182,6 +182,46 @@ test('old machines leave a change to or from a new value of a field to a new mac
   )
 })
 
+test('old machines leave a change to a new value to a new one, also without a revision', async () => {
+  const calls = new Set<string>()
+  type Call = { list: string; after?: { due: string } }
+  const orders = ({ list, after }: Call) => after?.due === 'June' && calls.add(list)
+  const models = [modelWithMonths(1, 'May'), modelWithMonths(1, 'May', 'June')] as const
+  const { cluster, edit, deploy, expectEdits } = await machinesOf(5, { orders }, ...models)
+  await deploy(0)
+  for (const due of ['May', 'June']) {
+    await edit(0, { due })
+    await cluster.run(6000)
+  }
+  for (const index of [1, 2, 3, 4]) await deploy(index)
+  await expectEdits([{ due: 'June' }])
+  expect(calls.size).toBe(groups.length)
+})
+
+test('old machines leave a value that their codec cannot read to a new one', async () => {
+  const modelOf = (...months: string[]) => {
+    const order = z.object({ notes: z.string(), due: z.enum(months) })
+    const codec = {
+      encode: (value: unknown) => new TextEncoder().encode(JSON.stringify(value)),
+      decode: (bytes: Uint8Array) => order.parse(JSON.parse(new TextDecoder().decode(bytes)))
+    }
+    return defineModel({ collections: { orders: { codec, merge: 'last-write-wins' } }, ...access })
+  }
+  const calls: unknown[] = []
+  const orders = ({ after }: { after?: { due: string } }) => calls.push(after?.due)
+  const next = modelOf('May', 'June')
+  const machines = await machinesOf(3, { orders }, modelOf('May'), next as never)
+  await machines.deploy(0)
+  await machines.cluster.ask(machines.machine(0), async peer => {
+    for (const id of groups)
+      await collectionsOf(peer, next).everyone.orders.put(id, null, { notes: '', due: 'June' })
+  })
+  await machines.cluster.run(6000)
+  for (const index of [1, 2]) await machines.deploy(index)
+  await machines.cluster.run(30_000)
+  expect(calls).toEqual(groups.map(() => 'June'))
+})
+
 test('a value that the latest model has dropped waits for no deploy', async () => {
   let calls = 0
   const models = [modelWithMonths(1, 'May', 'June'), modelWithMonths(2, 'May')] as const
