@@ -54,6 +54,34 @@ test('a late repetition of a removal removes no newer comment', async () => {
   expect(entries.map(({ value }) => value.text)).toEqual(['After it came back'])
 })
 
+test('a deleted card loses its text and attachments, and one that is still there keeps them', async () => {
+  const app = await testApp({ model, actions: actionsFor })
+  onTestFinished(app.stop)
+  const [board, card] = [await app.teams.found('ada', 'Plan'), newId()]
+  const [ada, cyd] = [await app.logIn('ada'), await app.logIn('cyd')]
+  const { board: cards, attachments, descriptions } = listsOf(app.peer, board)
+  const place = { column: 'To do', position: 'a0' }
+  await cards.put(card, { title: 'Old', label: '', assignee: '', place })
+  await attachments.in(card).put('1', { name: 'plan.pdf', file: null })
+  const doc = new Doc()
+  const writing = syncDoc(app.peer, [descriptions.list, card], doc)
+  doc.getText().insert(0, 'What is to be done')
+  await writing.stop()
+  const leftAfter = async ({ actions }: typeof ada) => {
+    await actions.answer(await actions.send('removeContents', { board, card }))
+    let hasText = false
+    for await (const { key } of app.peer.keys())
+      for (const value of (await app.peer.get(key)).values)
+        hasText ||= Buffer.from(value).includes('What is to be done')
+    return [hasText, await attachments.in(card).keys()]
+  }
+
+  expect(await leftAfter(ada)).toEqual([true, ['1']])
+  await cards.delete(card)
+  expect(await leftAfter(cyd)).toEqual([true, ['1']])
+  expect(await leftAfter(ada)).toEqual([false, []])
+})
+
 test('a board of 0.4.0 becomes a team once, with its members, cards and comments', async () => {
   const app = await testApp({ model })
   onTestFinished(app.stop)

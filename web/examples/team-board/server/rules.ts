@@ -1,6 +1,6 @@
 /**
- * What every app server does beside the roles of `model.ts`: it numbers the cards, deletes the
- * comments of a deleted card, and says which cards are whose.
+ * What every app server does beside the roles of `model.ts`: it numbers the cards, deletes what
+ * belongs to a deleted card, and says which cards are whose.
  */
 import type { Peer } from 'dynamesh'
 import { defineAction, serveActions } from 'dynamesh/actions'
@@ -8,6 +8,7 @@ import { agree } from 'dynamesh/agree'
 import { derive } from 'dynamesh/derive'
 import { collectionsOf, userGroup } from 'dynamesh/teams'
 import type { TeamServer } from 'dynamesh/teams/server'
+import { deleteDoc } from 'dynamesh/yjs'
 import { z } from 'zod'
 import { accounts } from '../accounts.ts'
 import { lastNumberOf, model } from '../model.ts'
@@ -35,7 +36,7 @@ export function serveRules(peer: Peer, teams: Boards): void {
   })
 }
 
-/** Both follow direct edits, whose refusal tells the user already. So they are never refused. */
+/** All follow direct edits, whose refusal tells the user already. So they are never refused. */
 export function actionsFor(peer: Peer, teams: Boards) {
   const { team } = collectionsOf(peer, model)
   return {
@@ -62,6 +63,23 @@ export function actionsFor(peer: Peer, teams: Boards) {
       async apply(plan) {
         if (plan === null) return
         for (const id of plan.ids) await team(plan.board).comments.in(plan.card).delete(id)
+      }
+    }),
+
+    // A page cannot do this offline, because only the servers know all edits and attachments.
+    removeContents: defineAction({
+      input: ofCard,
+      async decide({ board, card }, { user }) {
+        if ((await teams.roleOf(board, user)) === undefined) return null
+        // Ben's edit may have kept the card that Ada has deleted.
+        if ((await team(board).board.get(card)).value !== undefined) return null
+        return { board, card, ids: await team(board).attachments.in(card).keys() }
+      },
+      async apply(plan, { step }) {
+        if (plan === null) return
+        const { attachments, descriptions } = team(plan.board)
+        await step('description', () => deleteDoc(peer, [descriptions.list, plan.card]))
+        for (const id of plan.ids) await attachments.in(plan.card).delete(id)
       }
     })
   }

@@ -7,12 +7,11 @@
 import type { DataTypeCollection, Entry } from 'dynamesh'
 import { move } from 'dynamesh/order'
 import { useMembers } from 'dynamesh/teams/react'
-import { deleteDoc } from 'dynamesh/yjs'
 import { accountOf } from '../../accounts.ts'
 import { columns, labels, lengthsMax, type Board, type Card } from '../../model.ts'
 import { Dialog } from '../parts/dialog.tsx'
 import { useBoardSession } from '../state/session.ts'
-import { attempt, isNotKnownYet } from '../state/problem.ts'
+import { attempt } from '../state/problem.ts'
 import { goTo } from '../state/route.ts'
 import { Attachments } from './attachments.tsx'
 import { CardNumber } from './card-number.tsx'
@@ -28,21 +27,14 @@ interface CardDialogProps {
 }
 
 export function CardDialog({ board, cards, entries, card: { id, value } }: CardDialogProps) {
-  const { peer, actions } = useBoardSession()
+  const { actions } = useBoardSession()
   const members = useMembers(board).members.map(({ user }) => user)
   const edit = (change: Partial<Card>) =>
     attempt(cards.update(id, old => old && { ...old, ...change }))
   const remove = (): void => {
     attempt(cards.delete(id))
     attempt(actions.send('removeComments', { board: board.id, card: id }))
-    // Offline, the text and the attachments that the device has never read stay on the servers.
-    for (const deletion of [
-      board.attachments.in(id).clear(),
-      deleteDoc(peer, [board.descriptions.list, id])
-    ])
-      attempt(
-        deletion.catch((error: unknown) => isNotKnownYet(error) || Promise.reject(error as Error))
-      )
+    attempt(actions.send('removeContents', { board: board.id, card: id }))
     goTo(board.id)
   }
   return (

@@ -17,15 +17,12 @@ export function attempt(work: Promise<unknown>): void {
  * words of their own.
  */
 export function wordsOf(error: unknown): string {
-  if (isNotKnownYet(error)) return 'You are offline, and this is not on your device yet.'
+  if (isStoreError(error) && error.code === 'ERR_NOT_KNOWN_YET')
+    return 'You are offline, and this is not on your device yet.'
   if (isStoreError(error) && error.code === 'ERR_UNSENT_WRITES')
     return 'Some of your work is not on the server. Logging out would lose it.'
   if (isStoreError(error) && error.code === 'ERR_REJECTED') return String(error.details['reason'])
   return error instanceof Error ? error.message : String(error)
-}
-
-export function isNotKnownYet(error: unknown): boolean {
-  return isStoreError(error) && error.code === 'ERR_NOT_KNOWN_YET'
 }
 
 export function setProblem(message: string | undefined): void {
