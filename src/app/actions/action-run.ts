@@ -238,6 +238,7 @@ export class ActionRun implements Attempt {
     try {
       retryState.applied = { decision, changed: await this.#apply(decision, steps) }
     } catch (error) {
+      retryState.changingStarts.noteFailure(steps, this.#report)
       // A rule of the app's model may have rejected a write, such as a stock below zero. That ends
       // the action only once it is stuck, because another write, such as one that refills the
       // stock, may still make the rejected one valid. An action that is partly done, such as one
@@ -320,9 +321,12 @@ export class ActionRun implements Attempt {
       unrecorded: retryState.unrecorded,
       results: retryState.results,
       largeRecords: retryState.largeRecords,
-      report: error => this.dependencies.failed({ stage: 'apply', action: this.subject, error })
+      report: this.#report
     })
   }
+
+  readonly #report = (error: unknown): void =>
+    this.dependencies.failed({ stage: 'apply', action: this.subject, error })
 
   async #apply(decision: Accepted, steps: Steps): Promise<StoredAnswer['changed']> {
     const { definitions, stuck, group } = this.dependencies
@@ -353,7 +357,7 @@ export class ActionRun implements Attempt {
       this.#isRunnerOf(agreed) ? { ...agreed, isAbandoned: true } : agreed
     )
     if (ended?.refusal !== undefined || ended?.isAbandoned !== true) throw error
-    this.dependencies.failed({ stage: 'apply', action: this.subject, error })
+    this.#report(error)
     this.stage = 'store'
     const reason = `${String(error.details['reason'])} This was given up, and may be partly done.`
     return this.#giveUp(ended, refused('abandoned', reason))

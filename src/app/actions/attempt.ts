@@ -15,6 +15,7 @@ import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { BackEndGroup } from './back-end-group.ts'
 import type { CachedResult } from './cached-result.ts'
+import type { ChangingStarts } from './changing-starts.ts'
 import { guardingPlainUpdates } from './plain-updates.ts'
 import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
 import type { StuckActions } from './stuck-actions.ts'
@@ -61,6 +62,7 @@ export interface RetryState {
    * results are removed to save space.
    */
   readonly largeRecords: Set<string>
+  readonly changingStarts: ChangingStarts
 }
 
 export interface Attempt {

@@ -29,8 +29,9 @@ export interface StartingJobs {
   /**
    * Starts one of the server's `jobs`, and resolves when the start is stored. This call is a step
    * by itself, so do not wrap it in `step`. If your function runs again, and starts the same job
-   * with the same input, no second job starts. So keep `Date.now()` and random values out of the
-   * input, or give the job an `id`.
+   * with the same input, no second job starts. Another input, as with a random token, is another
+   * job, unless the job has an `id`. If failing runs start other jobs each time, and complete no
+   * new step, `onError` gets `ERR_USAGE`, and their pause doubles from a minute to an hour.
    *
    * @example await job.startJob('mail', { to: 'ada@example.com' })
    */
@@ -38,15 +39,15 @@ export interface StartingJobs {
 }
 
 /**
- * Starts a background job. If `options` has no id, `idOf` is called with a text that holds the
- * job's name and input, and returns the id. A later run thus arrives at the same id.
+ * Starts a background job, and resolves to its id. If `options` has no id, `idOf` is called with a
+ * text that holds the job's name and input, and returns one. A later run thus arrives at the same.
  */
 export type JobStart = (
   name: string,
   input: unknown,
   options: StartJobOptions | undefined,
   idOf: (content: string) => string
-) => Promise<void>
+) => Promise<string>
 
 interface JobHooks extends PeerHooks {
   /** Starts a job. It is absent on a peer that runs no background jobs. */

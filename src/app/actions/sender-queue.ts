@@ -29,6 +29,7 @@ import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { hooksOf } from '../../store/extension/hooks.ts'
 import { pause } from '../../store/support/pause.ts'
+import { ChangingStarts } from './changing-starts.ts'
 import { begunList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { ActionRun, runnerLeftMs, type WrittenAnswer } from './action-run.ts'
@@ -179,7 +180,8 @@ export class SenderQueue {
         // The attempts of all back ends count. Otherwise back ends that take turns at a failing
         // action would each begin with the shortest backoff.
         const failures = Math.max(this.failures, this.#running?.attempts ?? 0)
-        await this.#sleep(jitteredBackoffMs(environment, failures, backoff))
+        const leastMs = this.#running?.retryState.changingStarts.takePauseMs() ?? 0
+        await this.#sleep(Math.max(jitteredBackoffMs(environment, failures, backoff), leastMs))
       }
     }
   }
@@ -360,7 +362,8 @@ export class SenderQueue {
       unknown: this.#unknownName,
       unrecorded: new Map(),
       results: new Map(),
-      largeRecords: new Set<string>()
+      largeRecords: new Set<string>(),
+      changingStarts: new ChangingStarts()
     }
     this.#retryStates.set(action.id, retryState)
     const options = { sender: this.#sender, action, inbox: this.#inbox, retryState, isNew }

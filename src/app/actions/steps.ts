@@ -21,6 +21,7 @@ import { TaskGroup } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
 import { jobHooksOf, type StartingJobs } from './job-starts.ts'
 import { CachedResult } from './cached-result.ts'
+import type { FailedRun } from './changing-starts.ts'
 import { recordOf, resultOf } from './step-record.ts'
 import { keptPayloadBytesMax, type StoredAnswer } from './stored.ts'
 
@@ -52,8 +53,10 @@ export interface StepsOptions {
 
 const changedEntriesMax = 64
 
-export class Steps {
+export class Steps implements FailedRun {
   readonly tasks = new TaskGroup()
+  readonly starts = new Set<string>()
+  hasCompletedNewStep = false
   readonly #dependencies: ProposerDependencies
   readonly #options: StepsOptions
   /** How often this run has updated each entry. */
@@ -161,7 +164,8 @@ export class Steps {
         this.#jobStarts.add(content, 1)
         return this.#optionsOf('job', content, this.#jobStarts.get(content)).requestId
       }
-      const enqueue = (): Promise<void> => start(name, input, options, nextId)
+      const enqueue = async (): Promise<void> =>
+        void this.starts.add(await start(name, input, options, nextId))
       // A delayed start with an id replaces the waiting job, so it is recorded like a step. Otherwise
       // a retry of Ada's action would move a reminder back that Ben has moved since.
       if (options?.id === undefined || options.at === undefined) await enqueue()
@@ -193,6 +197,7 @@ export class Steps {
     const earlierRecord = stored ?? unrecorded.get(key)
     const justCompleted =
       earlierRecord === undefined ? this.#encodeResult(name, key, await work()) : undefined
+    this.hasCompletedNewStep ||= justCompleted !== undefined
     const record = earlierRecord ?? (justCompleted as CompletedStep).record
     // Records expire. An action may keep failing for weeks, so a record is written again when half
     // of its lifetime has passed. Otherwise a late retry would repeat the step.

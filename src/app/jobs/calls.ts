@@ -13,6 +13,7 @@ import type { Strand } from '../runtime/strands.ts'
 import { writingAs, type Author } from '../../store/extension/write-author.ts'
 import { recordExpiry, runSteps, type RetryState } from '../actions/attempt.ts'
 import type { TaskGroup } from '../actions/begun-calls.ts'
+import { ChangingStarts } from '../actions/changing-starts.ts'
 import { orderItem } from '../actions/operator.ts'
 import { Steps } from '../actions/steps.ts'
 import { stuckAfterAttempts, type StuckActions } from '../actions/stuck-actions.ts'
@@ -46,18 +47,21 @@ const lateRunMsMax = 86_400_000
 
 /** A failure of the app's function, of which `onError` has been told. */
 export class FailedCall extends Error {
-  /** The pause that the app's error has asked for, or 0. */
+  /** The pause that the app's error has asked for, and at least `leastPauseMs`. */
   readonly retryAfterMs: number
 
-  constructor(cause: unknown) {
+  constructor(cause: unknown, leastPauseMs = 0) {
     super()
     const { retryAfterMs } = Object(cause) as { readonly retryAfterMs?: unknown }
     const isPause = typeof retryAfterMs === 'number' && retryAfterMs > 0
-    this.retryAfterMs = isPause ? Math.min(retryAfterMs, retryAfterMsMax) : 0
+    this.retryAfterMs = Math.max(
+      isPause ? Math.min(retryAfterMs, retryAfterMsMax) : 0,
+      leastPauseMs
+    )
   }
 }
 
-type CallRetryState = Pick<RetryState, 'failures' | 'unrecorded' | 'results'> & {
+type CallRetryState = Pick<RetryState, 'failures' | 'unrecorded' | 'results' | 'changingStarts'> & {
   readonly id: string
   last?: Run
 }
@@ -92,7 +96,15 @@ export async function callApp(
   const { strand, id, author } = call
   const known = retryStates.get(strand)
   const retryState: CallRetryState =
-    known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
+    known?.id === id
+      ? known
+      : {
+          id,
+          failures: 0,
+          unrecorded: new Map(),
+          results: new Map(),
+          changingStarts: new ChangingStarts()
+        }
   const { last } = retryState
   const beganMs = environment.monotonicMs()
   const isOrdered = dependencies.stuck.has(orderItem(stuckNameOf(call.item), 'retry'))
@@ -110,13 +122,14 @@ export async function callApp(
   // `isRepeated` says that an earlier attempt may have run some of the steps. That is assumed
   // unless this attempt is known to be the first. `recordExpiry` counts the lifetime of the steps'
   // records from now or from the given time, whichever is later, so 0 means from now.
-  const { tasks, once, update, step, startJob } = new Steps(dependencies, {
+  const steps = new Steps(dependencies, {
     ...retryState,
     action: stuckNameOf(id),
     isRepeated: call.attempts !== 1,
     expiresAt: recordExpiry(environment, 0),
     report
   })
+  const { tasks, once, update, step, startJob } = steps
   const tools = {
     ...dependencies.app,
     peer,
@@ -147,7 +160,8 @@ export async function callApp(
     report(error)
     retryState.failures += 1
     const attempts = Math.max(retryState.failures, call.attempts ?? 0)
-    const failure = new FailedCall(error)
+    retryState.changingStarts.noteFailure(steps, report)
+    const failure = new FailedCall(error, retryState.changingStarts.takePauseMs())
     const delayMs = environment.monotonicMs() - beganMs + failure.retryAfterMs
     if (attempts >= stuckAfterAttempts || delayMs >= actionStepMsMax)
       await listAsStuck(dependencies, { ...call, attempts }, error)

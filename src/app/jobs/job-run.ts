@@ -97,9 +97,12 @@ export function jobStartOf(
     // detect a loop. A delayed job, such as tomorrow's reminder, begins a new count.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
     const strand = strandNamed('job', name, id)
-    if (chosenId === '' || isDue) return enqueue(dependencies, strand, dueAt as number, job)
-    await reusedIds.check(name, job)
-    await reschedule(dependencies, strand, dueAt as number, job)
+    if (chosenId === '' || isDue) await enqueue(dependencies, strand, dueAt as number, job)
+    else {
+      await reusedIds.check(name, job)
+      await reschedule(dependencies, strand, dueAt as number, job)
+    }
+    return id
   }
 }
 
