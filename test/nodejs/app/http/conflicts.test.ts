@@ -217,6 +217,13 @@ test('a GET ignores conditions, and has no ETag', async () => {
   expect([status, headers.get('etag')]).toEqual([200, null])
 })
 
+test('a PUT without a context replaces the entry as it is now, with no conflict', async () => {
+  const { send, edit, titles } = await shop()
+  await edit({ title: 'Oat milk' })
+  await send('PUT', path, JSON.stringify({ ...milk, done: true }))
+  expect(await titles()).toEqual(['Milk'])
+})
+
 test('a form that saves again and again has no conflict with itself, and its context stays short', async () => {
   const { send, put, titles } = await shop()
   let last = await send('GET', path)
