@@ -17,6 +17,7 @@ import { abandonedAfterMs } from './intents.ts'
 import { Queries } from './queries.ts'
 import { SignOuts } from './sign-outs.ts'
 import { checkedName, defaultName, listOf } from './store.ts'
+import { addSafeLogins } from './strict-passwords.ts'
 import { Tables } from './tables.ts'
 import { mustBeSupported, runningVersion } from './version.ts'
 import type { Where } from './where.ts'
@@ -47,6 +48,12 @@ const config = {
  * store. Every app server has them, and so has the backup. There are no migrations to run. It needs
  * `better-auth` 1.7.30 or a later 1.x. An option such as `{ name: 'development' }` opens a second,
  * separate set of accounts.
+ *
+ * A password reset, by a link, a code or an admin, ends the user's other links and codes and all
+ * her logins, also one that is under way, unless `revokeSessionsOnPasswordReset` is `false`. It
+ * leaves passkeys, linked providers and the links in a `secondaryStorage` as they are.
+ * `revokeOtherSessions` ends all other logins, and not only the first hundred. A sign-out fails
+ * while its session cannot be read.
  *
  * A transaction that fails is rolled back, but a login that it has ended stays ended, and a token
  * that it has used stays used. A transaction is not isolated: other requests see its rows
@@ -81,6 +88,7 @@ export function dynameshAdapter(
     // thief would stay logged in. It reads this option only later, so the adapter can set it.
     if (authOptions.emailAndPassword?.sendResetPassword !== undefined)
       authOptions.emailAndPassword.revokeSessionsOnPasswordReset ??= true
+    addSafeLogins(authOptions)
     const schema = schemaOf(authOptions)
     const userField = authOptions.session?.fields?.userId ?? 'userId'
     const tables = new Tables(store, schema, (table, row) =>

@@ -1,8 +1,10 @@
 /**
- * A Better Auth plugin for recovery from an account takeover. It revokes the sessions, links and
- * codes that Better Auth leaves valid after a password reset.
+ * Two Better Auth plugins for recovery from an account takeover. They revoke the sessions, links
+ * and codes that Better Auth leaves valid after a password reset. `dynameshAdapter` adds the first
+ * to every app. `strictPasswords` has two more rules, which an app must choose.
  */
-import { APIError, BASE_ERROR_CODES, type AuthContext, type BetterAuthPlugin } from 'better-auth'
+import { APIError, BASE_ERROR_CODES } from 'better-auth'
+import type { AuthContext, BetterAuthOptions, BetterAuthPlugin } from 'better-auth'
 import { createAuthMiddleware, getSessionFromCtx, isAPIError } from 'better-auth/api'
 
 type Fields = Partial<Record<'token' | 'password' | 'email' | 'phoneNumber' | 'userId', string>>
@@ -35,9 +37,14 @@ const beforeReset = createAuthMiddleware(async ({ context, body, query }) => {
 
 const afterReset = createAuthMiddleware(async ({ context }) => {
   const user = resetUsers.get(context)
+  if (user !== undefined && !isAPIError(context.returned))
+    await revokeEarlierAccess(context, 'id', user)
+})
+
+/** The link of a reset came by mail, so its use confirms the user's address. */
+const confirmAddress = createAuthMiddleware(async ({ context }) => {
+  const user = resetUsers.get(context)
   if (user === undefined || isAPIError(context.returned)) return
-  await revokeEarlierAccess(context, 'id', user)
-  // The link of this reset came by mail, so its use confirms the user's address.
   await context.internalAdapter.updateUser(user, { emailVerified: true })
 })
 
@@ -54,7 +61,7 @@ const afterResetOf = (field: keyof User, valueIn: (body: Fields) => string | und
  * first, because each of them could make a new login.
  */
 async function revokeEarlierAccess(
-  { adapter, internalAdapter }: Pick<AuthContext, 'adapter' | 'internalAdapter'>,
+  { adapter, internalAdapter, tables }: Pick<AuthContext, 'adapter' | 'internalAdapter' | 'tables'>,
   field: keyof User,
   value: string
 ): Promise<void> {
@@ -62,15 +69,18 @@ async function revokeEarlierAccess(
   if (user === null) return
   const { id, email, phoneNumber } = user
   const model = 'verification'
-  // Links such as that of a password reset are stored with the user's id as their value.
-  await adapter.deleteMany({ model, where: [{ field: 'value', value: id }] })
-  // A magic link is stored as JSON, with the address as it was typed and perhaps a `name` field
-  // after it. So the match is on a prefix, without the closing brace, and is case-insensitive.
-  const magicLink = JSON.stringify({ type: 'magic-link', email }).slice(0, -1)
-  await adapter.deleteMany({
-    model,
-    where: [{ field: 'value', operator: 'starts_with', value: magicLink, mode: 'insensitive' }]
-  })
+  // With the option `secondaryStorage` there may be no such table, and links cannot be searched.
+  if (model in tables) {
+    // Links such as that of a password reset are stored with the user's id as their value.
+    await adapter.deleteMany({ model, where: [{ field: 'value', value: id }] })
+    // A magic link is stored as JSON, with the address as it was typed and perhaps a `name` field
+    // after it. So the match is on a prefix, without the closing brace, and is case-insensitive.
+    const magicLink = JSON.stringify({ type: 'magic-link', email }).slice(0, -1)
+    await adapter.deleteMany({
+      model,
+      where: [{ field: 'value', operator: 'starts_with', value: magicLink, mode: 'insensitive' }]
+    })
+  }
   const codes = [
     ...['sign-in', 'forget-password', 'email-verification'].map(type => `${type}-otp-${email}`),
     ...(phoneNumber ? ['otp', 'reset'].map(type => `phone-number-${type}-${phoneNumber}`) : [])
@@ -100,7 +110,7 @@ const afterLogin = createAuthMiddleware(async ({ context, body }) => {
  */
 const afterRevokingOthers = createAuthMiddleware(async request => {
   const login = isAPIError(request.context.returned) ? null : await getSessionFromCtx(request)
-  if (login === null) return
+  if (login === null || !('session' in request.context.tables)) return
   await request.context.adapter.deleteMany({
     model: 'session',
     where: [
@@ -140,45 +150,68 @@ const pathIs =
   ({ path = '' }: { readonly path?: string | undefined }): boolean =>
     paths.includes(path)
 
+type Hooks = Required<NonNullable<BetterAuthPlugin['hooks']>>
+
+const signOutHooks: Hooks = {
+  before: [{ matcher: pathIs('/sign-out'), handler: beforeSignOut }],
+  after: [{ matcher: pathIs('/revoke-other-sessions'), handler: afterRevokingOthers }]
+}
+
+const resetHooks: Hooks = {
+  before: [{ matcher: pathIs('/reset-password'), handler: beforeReset }],
+  after: [
+    { matcher: pathIs('/reset-password'), handler: afterReset },
+    {
+      matcher: pathIs('/email-otp/reset-password'),
+      handler: afterResetOf('email', ({ email }) => email?.toLowerCase())
+    },
+    {
+      matcher: pathIs('/phone-number/reset-password'),
+      handler: afterResetOf('phoneNumber', ({ phoneNumber }) => phoneNumber)
+    },
+    {
+      matcher: pathIs('/admin/set-user-password'),
+      handler: afterResetOf('id', ({ userId }) => userId)
+    },
+    {
+      matcher: pathIs('/sign-in/email', '/sign-in/username', '/sign-in/phone-number'),
+      handler: afterLogin
+    }
+  ]
+}
+
+const strictHooks: Hooks = {
+  before: [{ matcher: pathIs('/delete-user'), handler: beforeDeletion }],
+  after: [{ matcher: pathIs('/reset-password'), handler: confirmAddress }]
+}
+
+const pluginIds = { safe: 'dynamesh-safe-logins', strict: 'dynamesh-strict-passwords' }
+
+const pluginOf = (id: string, ...all: readonly Hooks[]): BetterAuthPlugin => ({
+  id,
+  hooks: { before: all.flatMap(({ before }) => before), after: all.flatMap(({ after }) => after) }
+})
+
 /**
- * A plugin for Better Auth that helps a user to take her account back. A password reset, by a link,
- * a code or an admin, ends her other links and codes and all her logins, also one that is under
- * way. It leaves passkeys and linked providers as they are. A reset by mail confirms her address.
- * Better Auth's `revokeOtherSessions` ends all other logins, and not only the first hundred. A user
- * who has a password must give it to delete her account. A sign-out fails while its session cannot
- * be read.
+ * Adds the hooks by which a sign-out and a reset really end access, unless the app has them. Better
+ * Auth reads the hooks of its plugins only after it has opened its database, so an adapter can add
+ * some. They come first, because a plugin such as `nextCookies` must be the last.
+ */
+export function addSafeLogins(options: BetterAuthOptions): void {
+  const { plugins = [], emailAndPassword } = options
+  if (plugins.some(({ id }) => Object.values(pluginIds).includes(id))) return
+  const keepsLogins = emailAndPassword?.revokeSessionsOnPasswordReset === false
+  const hooks = keepsLogins ? [signOutHooks] : [signOutHooks, resetHooks]
+  options.plugins = [pluginOf(pluginIds.safe, ...hooks), ...plugins]
+}
+
+/**
+ * A plugin for Better Auth with two rules. A user who has a password must give it to delete her
+ * account, and a reset by mail confirms her address. It also has the rules for resets and sign-outs
+ * that `dynameshAdapter` adds by itself, so another database gets those too.
  *
  * @example const plugins = [strictPasswords()]
  */
 export function strictPasswords(): BetterAuthPlugin {
-  return {
-    id: 'dynamesh-strict-passwords',
-    hooks: {
-      before: [
-        { matcher: pathIs('/reset-password'), handler: beforeReset },
-        { matcher: pathIs('/sign-out'), handler: beforeSignOut },
-        { matcher: pathIs('/delete-user'), handler: beforeDeletion }
-      ],
-      after: [
-        { matcher: pathIs('/reset-password'), handler: afterReset },
-        {
-          matcher: pathIs('/email-otp/reset-password'),
-          handler: afterResetOf('email', ({ email }) => email?.toLowerCase())
-        },
-        {
-          matcher: pathIs('/phone-number/reset-password'),
-          handler: afterResetOf('phoneNumber', ({ phoneNumber }) => phoneNumber)
-        },
-        {
-          matcher: pathIs('/admin/set-user-password'),
-          handler: afterResetOf('id', ({ userId }) => userId)
-        },
-        {
-          matcher: pathIs('/sign-in/email', '/sign-in/username', '/sign-in/phone-number'),
-          handler: afterLogin
-        },
-        { matcher: pathIs('/revoke-other-sessions'), handler: afterRevokingOthers }
-      ]
-    }
-  }
+  return pluginOf(pluginIds.strict, signOutHooks, resetHooks, strictHooks)
 }

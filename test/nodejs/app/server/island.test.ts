@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { once } from 'node:events'
 import { betterAuth } from 'better-auth'
 import { expect, onTestFinished, test } from 'vitest'
-import { dynameshAdapter, strictPasswords } from '../../../../src/entry/better-auth.ts'
+import { dynameshAdapter } from '../../../../src/entry/better-auth.ts'
 import { folderStorage } from '../../../../src/entry/files-server.ts'
 import {
   authorityOf,
@@ -197,11 +197,7 @@ test('without islandMs, so does a login whose account is in the store, and its s
   expect(
     (await mesh.handle(new Request('http://localhost/mesh/session', { headers }))).status
   ).toBe(503)
-  const auth = betterAuth({
-    ...quickOptions,
-    database: dynameshAdapter(mesh),
-    plugins: [strictPasswords()]
-  })
+  const auth = betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) })
   await expect(auth.api.signOut({ headers })).rejects.toMatchObject({ statusCode: 503 })
 })
 

@@ -1,4 +1,4 @@
-import { betterAuth } from 'better-auth'
+import { betterAuth, type BetterAuthOptions } from 'better-auth'
 import { admin, emailOTP, magicLink, phoneNumber } from 'better-auth/plugins'
 import { expect, test } from 'vitest'
 import { dynameshAdapter, strictPasswords } from '../../../../src/entry/better-auth.ts'
@@ -6,14 +6,17 @@ import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/a
 import { startPeer } from '../../../setup/peers.ts'
 
 const body = { name: 'Ada', email: 'ada@tasks.example', password }
+const keepingLogins = { enabled: true, revokeSessionsOnPasswordReset: false }
 
-async function app() {
+async function app({ emailAndPassword, plugins = [], ...options }: BetterAuthOptions = {}) {
   const [peer, tokens, beforeLogin] = [await startPeer(), [] as string[], [] as (() => unknown)[]]
   const { api, $context } = betterAuth({
     ...quickOptions,
+    ...options,
     database: dynameshAdapter({ peer }),
     emailAndPassword: {
       ...quickOptions.emailAndPassword,
+      ...emailAndPassword,
       sendResetPassword: async ({ token }) => void tokens.push(token)
     },
     user: { deleteUser: { enabled: true } },
@@ -21,40 +24,61 @@ async function app() {
     databaseHooks: {
       session: { create: { before: async () => void (await beforeLogin.pop()?.()) } }
     },
-    plugins: [strictPasswords(), emailOTP({ async sendVerificationOTP() {} })]
+    plugins: [emailOTP({ async sendVerificationOTP() {} }), ...plugins]
   })
   const headers = cookiesOf(await api.signUpEmail({ body, returnHeaders: true }))
   return { api, $context, headers, tokens, beforeLogin, keys: () => accountKeys(peer) }
 }
 
-test('without the plugin too, a reset ends the earlier logins', async () => {
-  const tokens: string[] = []
-  const { api } = betterAuth({
-    ...quickOptions,
-    database: dynameshAdapter({ peer: await startPeer() }),
-    emailAndPassword: {
-      ...quickOptions.emailAndPassword,
-      sendResetPassword: async ({ token }) => void tokens.push(token)
+function secondaryStorage(): NonNullable<BetterAuthOptions['secondaryStorage']> {
+  const values = new Map<string, string>()
+  return {
+    get: key => values.get(key) ?? null,
+    set: (key, value) => void values.set(key, value),
+    delete: key => void values.delete(key),
+    getAndDelete(key) {
+      const value = values.get(key) ?? null
+      values.delete(key)
+      return value
+    },
+    increment(key) {
+      values.set(key, String(Number(values.get(key) ?? 0) + 1))
+      return Number(values.get(key))
     }
-  })
-  const headers = cookiesOf(await api.signUpEmail({ body, returnHeaders: true }))
+  }
+}
+
+test.each([
+  ['by default', {}, false],
+  ['that are in a secondary storage', { secondaryStorage: secondaryStorage() }, false],
+  ['unless the app keeps them', { emailAndPassword: keepingLogins }, true]
+])('a reset ends the earlier logins %s', async (_, options, isKept) => {
+  const { api, headers, tokens } = await app(options)
+  await api.revokeOtherSessions({ headers })
   await api.requestPasswordReset({ body })
   expect(await api.getSession({ headers })).not.toBeNull()
   await api.resetPassword({ body: { token: tokens.pop(), newPassword: 'black tea' } })
-  expect(await api.getSession({ headers })).toBeNull()
+  expect((await api.getSession({ headers })) !== null).toBe(isKept)
 })
 
-test('a reset ends the older link and a login that is under way, and confirms the address', async () => {
-  const { api, tokens, beforeLogin, keys } = await app()
-  const reset = () => api.resetPassword({ body: { token: tokens.pop(), newPassword: 'black tea' } })
-  while (tokens.length < 2) await api.requestPasswordReset({ body })
-  beforeLogin.push(reset)
-  await expect(api.signInEmail({ body })).rejects.toThrow('Invalid email or password')
-  expect(await keys()).not.toHaveProperty('session')
-  await expect(reset()).rejects.toThrow('Invalid token')
-  const { user } = await api.signInEmail({ body: { ...body, password: 'black tea' } })
-  expect(user.emailVerified).toBe(true)
-})
+test.each([false, true])(
+  'a reset ends the older link and a login that is under way (strict: %s)',
+  async isStrict => {
+    const { api, tokens, beforeLogin, keys } = await app({
+      plugins: isStrict ? [strictPasswords()] : []
+    })
+    const reset = () =>
+      api.resetPassword({ body: { token: tokens.pop(), newPassword: 'black tea' } })
+    while (tokens.length < 2) await api.requestPasswordReset({ body })
+    beforeLogin.push(reset)
+    await expect(api.signInEmail({ body })).rejects.toThrow('Invalid email or password')
+    expect(await keys()).not.toHaveProperty('session')
+    await expect(reset()).rejects.toThrow('Invalid token')
+    const { user } = await api.signInEmail({ body: { ...body, password: 'black tea' } })
+    // Only the plugin lets a reset confirm the address.
+    expect(user.emailVerified).toBe(isStrict)
+  }
+)
 
 test.each(['link', 'mail', 'phone', 'admin'] as const)(
   'a reset by %s ends her logins, links and codes, and those of nobody else',
@@ -68,7 +92,6 @@ test.each(['link', 'mail', 'phone', 'admin'] as const)(
         sendResetPassword: async ({ token }) => void sent.set('link', token)
       },
       plugins: [
-        strictPasswords(),
         admin({ defaultRole: 'admin' }),
         magicLink({ sendMagicLink() {} }),
         emailOTP({ sendVerificationOTP: async ({ otp }) => void sent.set('mail', otp) }),
@@ -122,7 +145,7 @@ test('all other logins end, also beyond one page of them', async () => {
 })
 
 test('a deletion needs the password, and no row can be added for the user afterwards', async () => {
-  const { api, $context, headers, keys } = await app()
+  const { api, $context, headers, keys } = await app({ plugins: [strictPasswords()] })
   const userId = (await api.getSession({ headers }))?.user.id ?? ''
   await expect(api.deleteUser({ headers, body: {} })).rejects.toThrow('Invalid password')
   await api.deleteUser({ headers, body: { password } })
@@ -132,6 +155,12 @@ test('a deletion needs the password, and no row can be added for the user afterw
     accountId: '17'
   })
   await expect(linking).rejects.toMatchObject({ code: 'ERR_NOT_FOUND' })
+  expect(await keys()).toEqual({})
+})
+
+test('without the plugin, a fresh login may delete its account, as Better Auth says', async () => {
+  const { api, headers, keys } = await app()
+  await api.deleteUser({ headers, body: {} })
   expect(await keys()).toEqual({})
 })
 
