@@ -44,7 +44,7 @@ const stays = {
   edits:
     'What she has written into entries and shared text that are not her own, and her name in their histories.',
   others:
-    "Data outside the private collections and the teams, unless the app's onErase deletes it: the account, and what actions have written or claimed.",
+    "Data outside the private collections and the teams, unless the app's onErase deletes it: an account that dynameshAdapter does not keep under this id, and what actions have written or claimed.",
   copies: 'Backups, and the copies on her devices and on those of other members.',
   bytes: 'Her keys in the store of each server, until `dynamesh compact` has run there a day later.'
 }

@@ -25,6 +25,7 @@ import { eraseGroup, lastWritesMs, type NamesUnder } from '../members/erasing.ts
 import { hashOf } from '../model/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { prepareToLeave } from '../members/user-leaving.ts'
+import { accountErasersOf } from './account-erasers.ts'
 import { fileHooksOf } from './entry-files.ts'
 import { EntryLocks } from './entry-locks.ts'
 import { OrderWorker } from './order-worker.ts'
@@ -66,6 +67,10 @@ export function serveUsersOn(
     await eraseGroup(peer, prefix, { ...dependencies, files: mayHaveFiles ? files : undefined })
   }
 
+  async function eraseAccounts(user: string): Promise<void> {
+    for (const eraseAccount of accountErasersOf(peer).values()) await eraseAccount(user)
+  }
+
   async function erase(order: Order): Promise<Erasure> {
     const { user, entries } = order
     const { read, write } = majorityOf(peer)
@@ -86,6 +91,8 @@ export function serveUsersOn(
     await pause(realEnvironment, lastWritesMs, signal)
     const erasure = await data.survey()
     await onErase?.(user, { eraseGroup: erasePrefix })
+    // The account goes after `onErase`, which may need her address, as for a mailing list.
+    await eraseAccounts(user)
     await data.erase()
     await entryLocks.purgeDisks()
     const dueAt = Math.ceil(realEnvironment.wallMs()) + sweepAfterMs
@@ -122,6 +129,8 @@ export function serveUsersOn(
         return erase(order)
       case 'sweep':
         if (await isErased(user, majorityOf(peer).read)) {
+          // The erasure may have run in a script that had not opened the accounts.
+          await eraseAccounts(user)
           await new UserData(dependencies, user, entries).erase()
           // The erasure's report, which names her teams, was stored after the first compaction.
           await entryLocks.purgeDisks()

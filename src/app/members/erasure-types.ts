@@ -73,7 +73,7 @@ export interface ServeUsersOptions {
   /** The result of `serveTeams`. @default the app has no teams and no private collections */
   readonly teams?: Pick<TeamServer, 'grantsOf'> | undefined
   /**
-   * Erases what only your app knows of, such as the user's account. It runs after the user has been
+   * Erases what only your app knows of, such as the user's rows in SQL. It runs after the user has been
    * locked out, and before anything is deleted. It may run several times, and is repeated if it
    * throws.
    * @default none

@@ -58,7 +58,7 @@ export interface ServerOptions<
   /** Gives the actions that this server decides, by name. @default none */
   readonly actions?: ((peer: Peer, teams: TeamsOf<NoInfer<Rules>>) => ActionDefinitions) | undefined
   /**
-   * Erases what only your app knows of a user, such as her account, for `users.erase` and
+   * Erases what only your app knows of a user, such as rows in SQL, for `users.erase` and
    * `dynamesh erase`. It may run several times, and is repeated if it throws. In
    * `onErase(user, { eraseGroup })`, a call like `await eraseGroup('cart:ada')` erases all that a
    * grant for that prefix covers.

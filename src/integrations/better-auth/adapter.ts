@@ -11,6 +11,7 @@ import { backedUp, islandModeOf } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
+import { accountErasersOf } from '../../app/erasure/account-erasers.ts'
 import { callsOf } from './adapter-calls.ts'
 import { schemaOf } from './declared-schema.ts'
 import { abandonedAfterMs } from './intents.ts'
@@ -48,6 +49,9 @@ const config = {
  * store. Every app server has them, and so has the backup. There are no migrations to run. It needs
  * `better-auth` 1.7.30 or a later 1.x. An option such as `{ name: 'development' }` opens a second,
  * separate set of accounts.
+ *
+ * `users.erase` and `dynamesh erase` delete the account whose id is the erased user, with its
+ * passwords and logins. Better Auth's hooks do not run for that.
  *
  * A password reset, by a link, a code or an admin, ends the user's other links and codes and all
  * her logins, also one that is under way, unless `revokeSessionsOnPasswordReset` is `false`. It
@@ -94,6 +98,8 @@ export function dynameshAdapter(
     const tables = new Tables(store, schema, (table, row) =>
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
+    // This bypasses Better Auth's `deleteUser`, whose hooks may themselves wait for the erasure.
+    accountErasersOf(peer).set(name, user => tables.eraseUser(user))
     // A server that is cut off reads through `local`, which asks only its own replica. It cannot
     // remove a session, so it queues its sign-outs until it is connected again. The last argument
     // of `Queries` says whether its queries form a transaction.

@@ -209,6 +209,16 @@ export class Tables {
     return before.row
   }
 
+  /**
+   * Removes a user with all rows that refer to her. `remove` leaves a failed cascade to the
+   * recovery. This rejects instead, so that no erasure succeeds while her password is stored.
+   */
+  async eraseUser(id: string): Promise<void> {
+    if (await this.first(userTable, [{ field: 'id', value: id }]))
+      await this.remove(userTable, id, [])
+    await this.#cleanUp({ table: userTable, id, entries: [], referred: { id } })
+  }
+
   /** Cleans up after the changes that a crash has interrupted. */
   finishAbandoned(): Promise<void> {
     return finishAbandoned(this.#store, intent => this.#cleanUp(intent))

@@ -16,7 +16,6 @@ export async function startApp() {
       return user && { user }
     },
     model,
-    onErase: async user => (await login).erase(user),
     actions: defineActions,
     jobs: { mail: { run: sendMail, timeoutMs: mailTimeoutMs } },
     files: { fileBytesMax: 20_000_000 },

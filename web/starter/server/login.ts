@@ -96,10 +96,7 @@ export async function openLogin(mesh: Mesh) {
   const query = { disableRefresh: true }
   return {
     routes,
-    userOf: async ({ headers }: Request) =>
-      (await auth.api.getSession({ headers, query }))?.user.id,
-    /** Deletes the account, with its address, its password and its logins. */
-    erase: async (user: string) => (await auth.$context).internalAdapter.deleteUser(user)
+    userOf: async ({ headers }: Request) => (await auth.api.getSession({ headers, query }))?.user.id
   }
 }
 

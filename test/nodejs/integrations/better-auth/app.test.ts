@@ -22,7 +22,7 @@ const authOn = (mesh: AccountsServer, options: BetterAuthOptions = {}) =>
   betterAuth({ ...quickOptions, database: dynameshAdapter(mesh), ...options })
 
 async function app(options: Parameters<typeof backEnd>[0] = {}) {
-  const { mesh, data } = await backEnd({ ...options, onErase: user => erase(user) })
+  const { mesh, data } = await backEnd(options)
   const { api, $context } = authOn(mesh)
   const erase = async (user: string): Promise<void> =>
     (await $context).internalAdapter.deleteUser(user)
@@ -89,6 +89,25 @@ test('a login that nobody ends expires with its index entries, also after it was
     expect((await mesh.peer.range(`@accounts:main:${list}`)).entries).toMatchObject([
       { siblings: [{ expiresAt: expiresAt.getTime() + 600_000 }] }
     ])
+})
+
+test("an erasure takes the user's account along, after the app's onErase has seen it", async () => {
+  const seen = new Set<string | undefined>()
+  const { mesh, signUp, logIn, api } = await app({
+    async onErase(user) {
+      const { internalAdapter } = await authOn(mesh).$context
+      seen.add((await internalAdapter.findUserById(user))?.email)
+    }
+  })
+  await signUp('ada')
+  const withoutBen = await accountKeys(mesh.peer)
+  const [ben, headers] = [await signUp('ben'), await logIn('ben')]
+  await mesh.users.erase(ben, { dryRun: true })
+  expect((await api.getSession({ headers }))?.user.id).toBe(ben)
+  await mesh.users.erase(ben)
+  expect(await accountKeys(mesh.peer)).toEqual(withoutBen)
+  expect([...seen]).toEqual(['ben@tasks.example'])
+  await logIn('ada')
 })
 
 test('a full server takes logins and erasures, and no sign-up', async () => {
