@@ -37,7 +37,10 @@ export const reservedKeys = {
   jobs: '@jobs',
   /** The collections that have a hook. */
   hookedCollections: '@jobs-hooked.1',
-  /** The fields of the app's present and earlier models (`app/validation/earlier-fields.ts`). */
+  /**
+   * The fields of the app's present and earlier models (`app/validation/earlier-fields.ts`), and
+   * their roles (`app/members/dropped-roles.ts`).
+   */
   modelFields: '@model-fields.1',
   /**
    * What only back ends read of teams, such as each team's *state*, the one value that has all of

@@ -375,8 +375,8 @@ function violatedLimit(
 ): TeamRefusal | undefined {
   const hasAdmin = ({ members }: TeamState): boolean =>
     members.some(([, role]) => rules.adminRoles.has(role))
-  // Only the loss of the last admin is refused. A team may have no admin to begin with, if the app
-  // has renamed the admins' role, and its members may still leave.
+  // Only the loss of the last admin is refused. A team may have no admin to begin with, if a
+  // rollback has dropped the admins' role, and its members may still leave.
   if (hasAdmin(before) && !hasAdmin(after)) return 'last admin'
   if (breaksErasure(rules, before, after, change)) return 'last admin'
   if (after.invitations.length > teamLimits.invitations) return 'too many invitations'

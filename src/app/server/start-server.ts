@@ -6,6 +6,8 @@
  * newest code.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { mustKeepRolesInUse } from '../members/dropped-roles.ts'
 import { abortOnStop } from '../runtime/stopping.ts'
 import { keepPruning, moveUploads } from './files-bucket.ts'
 import type { AnyServerOptions, ServicesHost } from './services.ts'
@@ -52,6 +54,8 @@ async function startOrUpdate(
   settings: Settings,
   options: AnyServerOptions
 ): Promise<RunningServer> {
+  const checkRoles = (peer: Peer): Promise<void> =>
+    mustKeepRolesInUse(peer, options.model ?? options.teams, text => settings.logger.warn(text))
   if (running !== undefined && running.stopping === undefined) {
     const { cluster } = running.app.peer
     if (cluster !== settings.cluster)
@@ -59,12 +63,16 @@ async function startOrUpdate(
         'ERR_STORE_CLUSTER',
         `This process runs the cluster ${JSON.stringify(cluster)} on ${settings.folder}. Use that name, or another folder.`
       )
+    await checkRoles(running.app.peer)
+    // The app may have been stopped during that check.
+    if (running.stopping !== undefined) return startOrUpdate(host, running, settings, options)
     running.replaceRules(options)
     return running
   }
   await running?.stopping?.catch(() => undefined)
   const store = await host.openStore(settings)
   try {
+    await checkRoles(store.peer)
     const { filesBucket, backup, logger } = settings
     // If the app stores its files in a bucket, the uploads that are still in the data folder move
     // there. With a backup, the bucket keeps deleted files for the backup's retention time, and

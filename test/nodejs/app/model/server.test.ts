@@ -436,7 +436,8 @@ test('a ticket of an earlier deploy gains nothing when a limited role loses its 
   await jobsOf(mesh.peer).put('1', boiler)
   const ben = await client('ben')
   for (const jobs of ['read', 'own'] as const) {
-    const roles = { boss: { members: 'manage' }, technician: { jobs } } as const
+    const others = { dispatcher: {}, archivist: {} }
+    const roles = { boss: { members: 'manage' }, technician: { jobs }, ...others } as const
     await deploy({ model: defineModel({ collections: { jobs: { of: record(fields) } }, roles }) })
     expect(await outcomeOf(edit(ben, '1', undefined, { w: 2 }))).toMatch(
       /does not let your role write/
