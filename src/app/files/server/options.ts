@@ -3,7 +3,7 @@
  * is here a named set of files with common access rights, such as `board:42`, and not a cluster of
  * browsers.
  */
-import { grantsKey } from '../../../dynamo/core/members/grants.ts'
+import { endsInsideScope, grantsKey } from '../../../dynamo/core/members/grants.ts'
 import { grantOf } from '../../../store/support/grant-input.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { utf8 } from '../../../store/support/text.ts'
@@ -75,6 +75,14 @@ export function filesSettingsOf(options: unknown): FilesSettings {
     fileBytesMax,
     userBytesMax,
     mayDelete,
-    isPublic: group => grantsKey(grants, 'read', utf8(group))
+    isPublic: group => {
+      // A group is named like a list, so `photos:ada` must not cover the user `ada/work`.
+      const list = utf8(group)
+      return grantsKey(
+        grants.filter(grant => !endsInsideScope(list, grant)),
+        'read',
+        list
+      )
+    }
   }
 }

@@ -57,6 +57,22 @@ describe.each(storages)('with %s', kind => {
   })
 })
 
+test("Ada's public files do not make those of the user ada/work public", async () => {
+  const { url, open, fetchAs } = await serve({
+    publicGroups: ['photos:ada'],
+    login: ({ headers }) =>
+      headers.has('x-user')
+        ? { user: 'ada', grants: [{ prefix: 'photos', read: true, write: true }] }
+        : { user: 'visitor', grants: [] }
+  })
+  const files = await open('ada')
+  const nested = await files.add('photos:ada:work', blobOf(10))
+  const other = await files.add('photos:ada/work', blobOf(10))
+  await sent(files)
+  expect((await fetchAs(undefined, fileUrl(url, nested))).status).toBe(200)
+  expect((await fetchAs(undefined, fileUrl(url, other))).status).toBe(403)
+})
+
 test('a URL follows the grants, and only a public file may enter a shared cache', async () => {
   const { url, open, fetchAs } = await serve({
     publicGroups: ['news'],
