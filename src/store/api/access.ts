@@ -17,11 +17,15 @@ export interface TicketGrant {
    * `list/item`. So `'user:4'` covers `'user:4/cart'`, `['user:4', 'cart']` and
    * `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
    * also `['cart', '4:x']`. `[]` covers every key but the accounts of `dynamesh/better-auth`.
-   * `'user:4/'` covers the entries of that list, and no list below it. A grant that covers a key
+   * `['user:4/']` covers the entries of that list, and no list below it. A grant that covers a key
    * also covers the room of that name, and `':presence:hall'` covers only the room `'hall'`.
    *
-   * Names are compared as they are, so pass those that users choose through `encodeURIComponent`:
-   * here, in `.in(name)`, and in the names for `derive` and `files.add`. Only the `user` of
+   * A slash after a colon belongs to a list's name. So only `'user:4/x'` covers `.in('4/x')`, and
+   * only `['user:4', 'x']` names the entry `x` of `.in('4')`. The text `'user:4/'` could mean
+   * either, and is refused.
+   *
+   * For a name that a user chooses, take `notes.in(name).list`. In plain keys and rooms, and in the
+   * names for `derive` and `files.add`, pass it through `encodeURIComponent`. The `user` of
    * `actionGrants`, `actionsOf` and files stays unencoded.
    */
   readonly prefix: string | readonly string[]

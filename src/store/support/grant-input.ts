@@ -62,9 +62,7 @@ export function grantOf(given: unknown): Grant {
     reader.problem('ERR_OPTIONS', 'exact needs a prefix that names one key')
   if (!grant.read && !grant.write)
     reader.problem('ERR_OPTIONS', 'it needs read: true, write: true, or both')
-  const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
-  if (itemsMax !== undefined && !grant.write)
-    reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
+  const itemsMax = itemsMaxIn(reader, grant)
   // `author: undefined`, as from a user name that is missing by mistake, must not grant the entries
   // of all users. So it is the presence of the property that counts, and `authorSuffixIn` refuses
   // an undefined value.
@@ -72,14 +70,48 @@ export function grantOf(given: unknown): Grant {
   const ending = hasAuthor ? authorSuffixIn(reader, grant, exact) : undefined
   const label = reader.text('label', '', keyBytesMax)
   if (label !== '' && grant.write) reader.problem('ERR_OPTIONS', 'label cannot go with write: true')
+  const listBytes = listBytesIn(reader, grant, exact, texts)
   reader.finish()
   return {
     ...grant,
+    ...(listBytes !== undefined && { listBytes }),
     ...(label !== '' && { label: utf8(label) }),
     ...(itemsMax !== undefined && { itemsMax }),
     ...(exact && { exact }),
     ...(ending && { ending })
   }
+}
+
+function itemsMaxIn(reader: OptionReader, { write }: Grant): number | undefined {
+  const itemsMax = reader.integer('itemsMax', undefined, 1, limitMax)
+  if (itemsMax !== undefined && !write) reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
+  return itemsMax
+}
+
+/**
+ * Returns the length of the list's name, if a slash follows a colon in the prefix. Such a slash may
+ * be part of a name that a user has chosen, so only `[list, item]` names items there.
+ */
+function listBytesIn(
+  reader: OptionReader,
+  grant: Grant,
+  isExact: boolean,
+  [list = '', item]: readonly string[]
+): number | undefined {
+  if (isExact || isForRooms(grant)) return undefined
+  if (item !== undefined) return list.includes(':') ? utf8(list).length : undefined
+  const colon = list.indexOf(':')
+  if (colon < 0 || !list.includes('/', colon)) return undefined
+  if (!list.endsWith('/')) return utf8(list).length
+  // `notes.in('ada/').list` is `notes:ada/`, which also spells all entries of Ada's list.
+  if (typeof reader.get('prefix') === 'string')
+    reader.problem(
+      'ERR_OPTIONS',
+      `prefix ${JSON.stringify(list)} may mean a group whose name ends in a slash, or the entries ` +
+        `of ${JSON.stringify(list.slice(0, -1))}. For the group, pass its name through ` +
+        `encodeURIComponent, here and in in(). For the entries, write ${JSON.stringify([list])}`
+    )
+  return utf8(list).length - 1
 }
 
 /** Returns the ending, such as `~ada`, that an entry's id must have for this author to write it. */

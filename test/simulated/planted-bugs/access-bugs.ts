@@ -19,8 +19,8 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'room-grant-covers-keys',
     breaks: 'a grant for a room stores data',
     file: 'dynamo/core/members/grant-lookup.ts',
-    find: 'grant => !isForRooms(grant) && !endsInsideScopeOf(key, grant)',
-    replace: 'grant => !endsInsideScopeOf(key, grant)',
+    find: 'grant => !isForRooms(grant) && !missesListOf(key, grant)',
+    replace: 'grant => !missesListOf(key, grant)',
     foundBy: scope
   },
   {

@@ -24,6 +24,11 @@ export interface Grant {
    * name one key, because the plain key `a/b` and the item `['a', 'b']` have the same path.
    */
   readonly exact?: true
+  /**
+   * How many bytes of `prefix` are the name of a list. It is set where the path cannot tell:
+   * `notes:ada/drafts` may be the list of the user `ada/drafts`, or the item `drafts` of Ada's list.
+   */
+  readonly listBytes?: number
   /** If set, `write` covers only the items whose ids have this author suffix, such as `~ada`. */
   readonly ending?: Uint8Array
   /**
@@ -58,7 +63,7 @@ export function grantsList(grants: readonly Grant[], prefix: Uint8Array): boolea
   return (
     isWholePrefix &&
     grantsOver(grants, concatBytes(list, item)).some(
-      grant => grant.read && !isForRooms(grant) && !endsInsideScopeOf(key, grant)
+      grant => grant.read && !isForRooms(grant) && !missesListOf(key, grant)
     )
   )
 }
@@ -74,14 +79,28 @@ export function endsInsideScope(list: Uint8Array, { prefix, exact }: Grant): boo
   )
 }
 
+/** True if a grant is not meant for this list, although its prefix begins an item's path there. */
+export function missesList(list: Uint8Array, grant: Grant): boolean {
+  const { prefix, listBytes } = grant
+  if (listBytes === undefined) return endsInsideScope(list, grant)
+  // A grant for items covers one list. A grant for a list also covers those that are nested in it.
+  return listBytes < prefix.length
+    ? list.length !== listBytes
+    : list.length < listBytes || endsInsideScope(list, grant)
+}
+
 /** The same for the list of a key. An edit of a Yjs document counts for the document's list. */
-function endsInsideScopeOf(key: Uint8Array, grant: Grant): boolean {
+function missesListOf(key: Uint8Array, grant: Grant): boolean {
   const list = partsOf(key)?.[0]
-  if (list === undefined || !endsInsideScope(list, grant)) return false
-  if (!isLogName(toMapKey(list))) return true
+  // A fast path: this runs for every request, and most grants end with the name of the list.
+  if (list === undefined || (grant.listBytes === undefined && !endsInsideScope(list, grant)))
+    return false
+  if (!isLogName(toMapKey(list))) return missesList(list, grant)
   const document = documentOf(key)
-  const listOfDocument = document && partsOf(document)?.[0]
-  return listOfDocument !== undefined && endsInsideScope(listOfDocument, grant)
+  // A truncated path does not tell the document's list.
+  if (document === undefined) return grant.listBytes !== undefined
+  const listOfDocument = partsOf(document)?.[0]
+  return listOfDocument !== undefined && missesList(listOfDocument, grant)
 }
 
 /** True for a grant that opens presence channels (*rooms*), and so covers no stored key. */
@@ -94,14 +113,10 @@ function pathOf(key: Uint8Array): Uint8Array {
   return parts === undefined ? key : concatBytes(parts[0], Uint8Array.of(SLASH), parts[1])
 }
 
-export function readsAllUnder(grants: readonly Grant[], path: Uint8Array): boolean {
-  return grantsOver(grants, path).some(grant => !isForRooms(grant) && grant.read)
-}
-
 /** The grants that cover a key, the narrowest last. */
 export function grantsOverKey(grants: readonly Grant[], key: Uint8Array): readonly Grant[] {
   return [...grantsOver(grants, pathOf(key)), ...exactGrantsOf(grants, key)].filter(
-    grant => !isForRooms(grant) && !endsInsideScopeOf(key, grant)
+    grant => !isForRooms(grant) && !missesListOf(key, grant)
   )
 }
 

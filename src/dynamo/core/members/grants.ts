@@ -4,7 +4,8 @@
  * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]`
  * is `list/item`. A prefix ends only at a separator, `/` or `:`, so `user:4` covers `user:4/cart`
  * and `['user:4', 'cart']`, and nothing of `user:42`. A slash inside a list's scope is no separator,
- * so it does not cover the list `user:4/x` either.
+ * so it does not cover the list `user:4/x` either. Nor does a grant for that list cover the item
+ * `['user:4', 'x']`, which has the same path (`listBytes` in `grant-lookup.ts`).
  *
  * Three kinds of grant cover less. An exact grant covers one key. A grant for rooms, such as
  * `:presence:hall`, covers no key and no list. A grant for own entries lets its holder write only
@@ -15,7 +16,14 @@ import { equalBytes, toMapKey } from '../bytes/bytes.ts'
 import { entryOfWrite } from '../log-keys.ts'
 import { isAddressList } from '../move-traces.ts'
 import { partsOf } from '../ring/two-part-key.ts'
-import { grantsOverKey, indexOf, isForRooms, readsAllUnder, type Grant } from './grant-lookup.ts'
+import {
+  grantsOver,
+  grantsOverKey,
+  indexOf,
+  isForRooms,
+  missesList,
+  type Grant
+} from './grant-lookup.ts'
 
 export {
   accountsPrefix,
@@ -80,9 +88,19 @@ export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | 
 export function keepsReading(before: readonly Grant[], after: readonly Grant[]): boolean {
   return before
     .filter(grant => grant.read && !isForRooms(grant))
-    .every(({ exact, prefix }) =>
-      exact ? grantsKey(after, 'read', prefix) : readsAllUnder(after, prefix)
+    .every(grant =>
+      grant.exact ? grantsKey(after, 'read', grant.prefix) : readsAllUnder(after, grant)
     )
+}
+
+function readsAllUnder(grants: readonly Grant[], { prefix, listBytes }: Grant): boolean {
+  const isForSameLists = (grant: Grant): boolean =>
+    listBytes === undefined
+      ? grant.listBytes === undefined
+      : !missesList(prefix.subarray(0, listBytes), grant)
+  return grantsOver(grants, prefix).some(
+    grant => grant.read && !isForRooms(grant) && isForSameLists(grant)
+  )
 }
 
 /**

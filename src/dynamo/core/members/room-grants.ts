@@ -2,7 +2,9 @@
  * Access control for presence channels, or *rooms*: which of them a client's grants (`grants.ts`)
  * let it read or publish to. Only servers check that, so it is kept out of a page's first script.
  */
+import { documentOf } from '../document-log.ts'
 import { isLogEnding } from '../log-keys.ts'
+import { itemKey, partsOf } from '../ring/two-part-key.ts'
 import { roomKey } from '../room-key.ts'
 import {
   allRooms,
@@ -22,10 +24,21 @@ import {
  * `hall` also sees who is in the room `hall`.
  */
 export function grantsRoom(grants: readonly Grant[], right: Right, room: Uint8Array): boolean {
+  const key = storedKeyOf(room)
   // A client publishes only its own state in a room. So any write grant is enough, even one that is
   // limited to the holder's own entries (`grantsAdding`).
-  const isCovered = right === 'read' ? grantsKey(grants, right, room) : grantsAdding(grants, room)
+  const isCovered = right === 'read' ? grantsKey(grants, right, key) : grantsAdding(grants, key)
   return isCovered || grantsRoomKey(grants, right, roomKey(room))
+}
+
+/**
+ * The cursors of an entry's Yjs document are in a room that has the name of the document's log.
+ * That room counts as an item of the log, so it is open only to those who may open the entry's list.
+ */
+function storedKeyOf(room: Uint8Array): Uint8Array {
+  const edit = itemKey(room, Uint8Array.of(SLASH))
+  const document = documentOf(edit)
+  return document !== undefined && partsOf(document) !== undefined ? edit : room
 }
 
 /**

@@ -228,9 +228,25 @@ function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTe
   for (const grant of grants) {
     out.message(GRANTS, nested => writeGrant(nested, grant, lastSuffix))
     lastSuffix = suffixOf(grant) ?? lastSuffix
+    const { listBytes } = grant
+    if (listBytes !== undefined)
+      out.message(GRANTS, nested => writeGrant(nested, listMarker(listBytes), lastSuffix))
   }
   out.uint(EXPIRES_MS, expiresMs)
   out.uint(ISSUED_MS, issuedMs)
+}
+
+/**
+ * Peers of release 0.10.0 refuse a ticket with an unknown field. So a grant's `listBytes` travels in
+ * a *marker* that follows it: an exact grant for the empty key, without rights.
+ */
+function listMarker(listBytes: number): Grant {
+  return { prefix: new Uint8Array(), read: false, write: false, exact: true, itemsMax: listBytes }
+}
+
+/** The reverse of {@link listMarker}, or `undefined` for any other grant. */
+function listBytesIn({ prefix, read, write, exact, itemsMax, label }: Grant): number | undefined {
+  return exact && prefix.length === 0 && !read && !write && !label ? itemsMax : undefined
 }
 
 /**
@@ -279,7 +295,11 @@ export function readTicket(bytes: Uint8Array): {
     else if (field === GRANTS) {
       const grant = readGrant(reader.message(2 * keyBytesMax + 24), lastSuffix)
       lastSuffix = suffixOf(grant) ?? lastSuffix
-      append(grants, grant, grantsMax)
+      const listBytes = listBytesIn(grant)
+      const marked = grants.at(-1)
+      if (listBytes === undefined || marked === undefined || marked.listBytes !== undefined)
+        append(grants, grant, grantsMax)
+      else grants[grants.length - 1] = { ...marked, listBytes }
     } else if (field === EXPIRES_MS) expiresMs = reader.uint()
     else if (field === ISSUED_MS) issuedMs = reader.uint()
     else if (field === SIGNATURES)

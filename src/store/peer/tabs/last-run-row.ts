@@ -57,9 +57,9 @@ export function lastRunRow(
     sync: 'waiting for the network'
   }
   // The row lists the key prefixes that the ticket may read. It has no place for a grant of exactly
-  // one key, so the next page reads such a key only once the engine has loaded.
+  // one key, nor for `listBytes`, so the next page reads such keys only once the engine has loaded.
   const readable = tickets?.readGrants
-    .filter(({ exact }) => !exact)
+    .filter(({ exact, listBytes }) => !exact && listBytes === undefined)
     .map(({ prefix }) => [...prefix])
   const row: LastRunRow = {
     runName,

@@ -43,7 +43,7 @@ test.each<[TicketGrant['prefix'], KeyInput[], KeyInput[]]>([
     ['user:4', 'user:4/a', 'user:4:a', ['user:4', 'a'], ['user:4:b', 'a']],
     ['user:42', 'user:', ['user:42', 'a'], ['user:4\\:x', 'a'], ['user', '4']]
   ],
-  ['user:4/', ['user:4/a', ['user:4', 'a']], ['user:4', 'user:42/a']],
+  [['user:4/'], ['user:4/a', ['user:4', 'a']], ['user:4', 'user:42/a']],
   [['user:4'], [['user:4', 'a']], [['user:42', 'a']]],
   [
     ['cart', '4'],
