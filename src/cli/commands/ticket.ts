@@ -2,6 +2,7 @@
 import type { TicketRole } from '../../dynamo/core/members/ticket.ts'
 import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { clusterKey } from '../access/secrets.ts'
+import { parseJson } from '../data/requests/request-options.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Command } from '../shell/invocation/command.ts'
 import { commonFlags } from '../shell/invocation/shared-flags.ts'
@@ -13,7 +14,8 @@ export const ticketCommand: Command = {
   summary: 'Issue a ticket for one peer.',
   description: [
     'Prints a ticket for the peer with the id PEER. `dynamesh id` prints that id on the server.',
-    'A client may touch only the keys under its prefixes. A replica keeps the data of others. An operator may also evict and revoke.'
+    'A client may touch only the keys under its prefixes. A replica keeps the data of others. An operator may also evict and revoke.',
+    `A PREFIX of entries is JSON, as in '["user:42","cart"]'.`
   ],
   arguments: [{ name: 'PEER', required: true }],
   flags: {
@@ -88,7 +90,7 @@ export const ticketCommand: Command = {
     const author = invocation.text('author')
     if (author !== undefined && write.length === 0) throw usageError('--author needs --write.')
     const grants = [...new Set([...read, ...write])].map(prefix => ({
-      prefix,
+      prefix: prefixIn(prefix),
       exact: invocation.switch('exact'),
       read: read.includes(prefix),
       write: write.includes(prefix),
@@ -111,4 +113,10 @@ export const ticketCommand: Command = {
     await terminal.print(invocation.switch('json') ? printableJson({ ticket }) : ticket)
     return exitCode.ok
   }
+}
+
+/** `issueTicket` validates the parts of an array. */
+function prefixIn(text: string): string | readonly string[] {
+  const parsed = parseJson(text)
+  return Array.isArray(parsed) && parsed.length > 0 ? (parsed as readonly string[]) : text
 }

@@ -55,6 +55,10 @@ test('an operator makes a key, admits an edge peer and revokes a client, and onl
   expect(termsOf(parseTicketText(exact).ticket)?.grants).toMatchObject([
     { read: true, exact: true }
   ])
+  const cart = await printed('ticket', client.peerId, '--read', '["user:4","cart"]', ...asOperator)
+  expect(termsOf(parseTicketText(cart).ticket)?.grants).toEqual([
+    { prefix: new TextEncoder().encode('user:4/cart'), listBytes: 6, read: true, write: false }
+  ])
   await client.put('inbox/1', null, 'hello')
   expect((await errorOf(() => client.get('inbox/1'))).code).toBe('ERR_FORBIDDEN')
   expect(await printed('get', 'inbox/1', '--data', data)).toBe('hello')

@@ -59,7 +59,7 @@ export function typedKey(text: string, what: string, isPrefix = false): Uint8Arr
   return isItem ? itemKey(encoder.encode(list), encoder.encode(item)) : typed
 }
 
-function parseJson(text: string): unknown {
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
