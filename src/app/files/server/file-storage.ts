@@ -125,7 +125,7 @@ export const tombstonesFolder = '.deleted'
 export const arrivalsFolder = '.arrived'
 
 /**
- * True if a listing includes the group with this segment. As with grants, `board:4` has the
+ * True if a listing includes the group with this segment. `board:4` has the
  * subgroups `board:4/a` and `board:4:b`, and not `board:42`.
  */
 export function isSelected({ group, hasSubgroups }: Selection, segment: string): boolean {
