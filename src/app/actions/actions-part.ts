@@ -11,7 +11,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { live, type Live } from '../../store/support/live.ts'
 import { following } from '../runtime/work.ts'
-import { actionsIn } from './stored.ts'
+import { actionsIn, lackReason } from './stored.ts'
 import type { ActionProblem, ActionsState, RefusedAction, SentAction } from './types.ts'
 
 export interface ActionsOfPage {
@@ -104,8 +104,12 @@ function problemOf(action: RefusedAction, { retry, dismiss }: ActionsOfPage): Pr
     kind: 'action',
     action,
     // If a rule has refused the action, the reason is the app's own text for its users. It is shown
-    // as it is, and so is the reason of an abandoned action. Other codes get a fixed text.
-    reason: code === 'rule' || code === 'abandoned' ? reason : reasons[code],
+    // as it is, and so are the library's own reasons that say more than their code. Other codes get
+    // a fixed text.
+    reason:
+      code === 'rule' || code === 'abandoned' || reason.startsWith(lackReason)
+        ? reason
+        : reasons[code],
     error: new StoreError(
       'ERR_FORBIDDEN',
       `The action ${JSON.stringify(name)} was refused as '${code}': ${reason}`,

@@ -19,6 +19,7 @@ import { isRefusal, type ActionDefinition, type Deciding } from './definition.ts
 import {
   anyJson,
   bytesOf,
+  lackReason,
   lostReason,
   refused,
   sentAtMs,
@@ -50,6 +51,8 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
   if (action.lost !== undefined) return refused('abandoned', lostReason)
+  if (action.lacks !== undefined)
+    return refused('failed', `${lackReason}: ${action.lacks}. Try again to go on without it.`)
   if (action.name === '' || bytesOf(action) === undefined)
     return refused('input', 'This has no name, or an input that cannot be stored.')
   if (retryState.decideFailures >= decideAttemptsMax) return failedRefusal

@@ -30,6 +30,11 @@ export interface StoredAction {
    */
   readonly waitsFor?: readonly string[]
   /**
+   * Names a write that was unsent when this action was made, and that the servers have refused since
+   * (`app/policy/refused-work.ts`). A back end refuses the action with `lackReason`.
+   */
+  readonly lacks?: string
+  /**
    * Is set if the servers may have the action without the work that it waits for. Back ends then
    * run neither it nor those behind it, until the device has written its inbox again.
    *
@@ -127,6 +132,8 @@ export const keptPayloadBytesMax = 1024
  */
 export const lostReason =
   'The server was restored from a backup, and has lost this request. It may be partly done.'
+/** How the reason begins if an action's earlier work was refused. Pages recognise this text too. */
+export const lackReason = 'A request was not carried out, because a change before it was refused'
 const reasonLengthMax = 1000
 const timeDigits = 9
 
@@ -203,7 +210,7 @@ export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, 
 }
 
 export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
-  const { id, order, name, input, waitsFor, held, retries, lost } = element
+  const { id, order, name, input, waitsFor, held, retries, lost, lacks } = element
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
@@ -215,6 +222,7 @@ export function actionOf(element: Readonly<Record<string, unknown>>): StoredActi
     name: shortName,
     input,
     ...(awaitedKinds && { waitsFor: awaitedKinds }),
+    ...(typeof lacks === 'string' && { lacks: lacks.slice(0, reasonLengthMax) }),
     ...fromHeld(held),
     ...(retriedIds && { retries: retriedIds }),
     ...(typeof lost === 'string' && { lost: lost.slice(0, nameLengthMax) })

@@ -15,7 +15,8 @@ import type { ActionDefinitions } from './definition.ts'
  * - `'rule'`: `decide` has refused it.
  * - `'input'`: its input does not fit the schema.
  * - `'unknown'`: no back end has an action of that name.
- * - `'failed'`: `decide` kept throwing, or kept crashing back ends.
+ * - `'failed'`: `decide` kept throwing, or kept crashing back ends. Or the servers have refused a
+ *   write that was unsent when the action was made, which the reason names.
  * - `'conflict'`: it had claimed something that only one action may have, such as a seat, and
  *   stayed undecided while another action waited for that claim. Or a restore from a backup has
  *   brought back a refused action that the user had tried again. Only one of the two tries may then

@@ -14,6 +14,7 @@ import { isInboxKey, partsOfSender } from '../keys/action-keys.ts'
 import { isRemovalId } from '../keys/removal-keys.ts'
 import { awaited } from './awaited.ts'
 import { ActionJournal } from './action-journal.ts'
+import { afterRefusals, positionOf } from './refused-work.ts'
 import { elementsOf, fieldsOf } from './untrusted-json.ts'
 
 /**
@@ -35,6 +36,8 @@ export const outboxPolicy: OutboxPolicy = {
   isDependent: isInboxKey,
   dependenciesOf,
   mayOvertake: removesOnlyOthers,
+  positionOf,
+  afterRefusals,
   openJournal: environment => new ActionJournal(environment)
 }
 

@@ -22,7 +22,26 @@ export interface OutboxPolicy {
    * Ada's edit may wait for space, but her removal of the member who fills the server must not.
    */
   mayOvertake(write: KeyValue): boolean
+  /**
+   * A dependent write's value is a queue of commands, each with a rising *position*. Returns that of
+   * its last command, or 0 if it has none.
+   */
+  positionOf(write: KeyValue): number
+  /**
+   * Returns the value in which each command that follows one of these refused writes is marked to
+   * fail, or `undefined` if that changes nothing.
+   */
+  afterRefusals(write: KeyValue, refused: readonly RefusedWork[]): Uint8Array | undefined
   openJournal(environment: JournalEnvironment): Journal
+}
+
+/** A refused write. It was unsent when the commands between its two positions were made. */
+export interface RefusedWork {
+  readonly key: Uint8Array
+  /** The position of the last command that was made before the write. */
+  readonly madeAfter: number
+  /** The position of the last command that was made before its refusal. */
+  readonly refusedAfter: number
 }
 
 export interface KeyValue {

@@ -13,7 +13,11 @@
  * A dependent write waits for two things: the earlier ordinary writes in the outbox, and its
  * dependencies. The work of a dependency is done outside the outbox, by a *part*, which is a
  * component of a tab such as its file queue. A write is *released* once all that it waits for has
- * reached the server.
+ * reached the server, or is refused.
+ *
+ * If a line of Ada's report is refused, "submit" must not run on the other lines. Holding it back
+ * would block all her later actions, also one that cures the refusal. So it is sent with a mark, for
+ * which a back end refuses it (`#markAfter`).
  */
 import type { Dependency } from '../../extension/policy.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -47,6 +51,15 @@ interface EarlierScopes {
   upTo: number
 }
 
+interface Steps {
+  send(name: string): void
+  /** The position of the device's last action (`OutboxPolicy.positionOf`). */
+  position(): number
+  storeAndShow(entry: OutboxEntry): void
+}
+
+type Dependencies = Pick<Run, 'clock' | 'connectivity' | 'platform' | 'tickets'>
+
 export class DependentWrites {
   /**
    * For each unsent dependent write, the scopes of the writes before it. The dependent write counts
@@ -63,9 +76,9 @@ export class DependentWrites {
    * writes wait meanwhile, because they may need those writes (`restore-check.ts`).
    */
   isPaused = false
-  readonly #run: Pick<Run, 'clock' | 'connectivity' | 'platform'>
+  readonly #run: Dependencies
   readonly #entries: Entries
-  readonly #send: (name: string) => void
+  readonly #steps: Steps
   /** The writes whose earlier work has reached the server. */
   readonly #released = new WeakSet<OutboxEntry>()
   /** The keys that wait, each with the function that wakes it. */
@@ -76,14 +89,10 @@ export class DependentWrites {
   #refusedAsFull: OutboxEntry | undefined
   #isStopped = false
 
-  constructor(
-    run: Pick<Run, 'clock' | 'connectivity' | 'platform'>,
-    entries: Entries,
-    send: (name: string) => void
-  ) {
+  constructor(run: Dependencies, entries: Entries, steps: Steps) {
     this.#run = run
     this.#entries = entries
-    this.#send = send
+    this.#steps = steps
   }
 
   /**
@@ -92,6 +101,36 @@ export class DependentWrites {
    * `send`.
    */
   holdsBack(entry: OutboxEntry): boolean {
+    if (this.#mustWait(entry)) return true
+    // A ticket that lacks this key, as after the end of a login, refuses this write too. The next
+    // login sends all again, in order.
+    if (this.#run.tickets?.grants('write', entry.key) !== false)
+      this.#markAfter([...this.#entries.at.refused.entries.values()], entry)
+    return false
+  }
+
+  /**
+   * Call before refused writes are discarded. An app may do that at once, while "submit" still waits
+   * for a photo, and nothing would then tell that a line is missing.
+   */
+  discarding(refused: readonly OutboxEntry[]): void {
+    if (refused.every(({ madeAfter, refusedAfter }) => madeAfter >= refusedAfter)) return
+    for (const entry of this.#entries.at.waiting.entries.values())
+      if (entry.isDependent) this.#markAfter(refused, entry)
+  }
+
+  /** Marks the actions of an unsent dependent write that have relied on one of these writes. */
+  #markAfter(refused: readonly OutboxEntry[], entry: OutboxEntry): void {
+    if (entry.mayBeStoredElsewhere || entry.stage !== 'waiting') return
+    const reliedOn = refused.filter(({ madeAfter, refusedAfter }) => madeAfter < refusedAfter)
+    if (reliedOn.length === 0) return
+    const value = this.#run.platform.outboxPolicy?.afterRefusals(entry, reliedOn)
+    if (value === undefined) return
+    this.#entries.setValue(entry, value)
+    this.#steps.storeAndShow(entry)
+  }
+
+  #mustWait(entry: OutboxEntry): boolean {
     this.#recordScopes(entry)
     if (this.isPaused) return true
     if (this.#isReleased(entry) || this.#mayOvertake(entry)) return false
@@ -132,6 +171,7 @@ export class DependentWrites {
   /** Call when an entry has moved to another stage, or has left the outbox. */
   moved(entry: OutboxEntry): void {
     if (entry.isDependent) this.#passOnScopes(entry)
+    else if (entry.stage === 'refused') entry.refusedAfter = this.#steps.position()
     // A refused write is no longer released. The work before it may have been refused too, as when
     // a login has expired, and must go first again after the next login.
     if (entry.stage === 'refused') this.#released.delete(entry)
@@ -142,7 +182,7 @@ export class DependentWrites {
   metFullServer(entry: OutboxEntry): void {
     if (entry.isDependent) return
     this.#refusedAsFull = entry
-    for (const name of this.#wakeByKey.keys()) this.#send(name)
+    for (const name of this.#wakeByKey.keys()) this.#steps.send(name)
   }
 
   stop(): void {
@@ -231,7 +271,7 @@ export class DependentWrites {
       if (this.#isStopped) break
       for (const entry of waiting)
         if (this.#dependsOnlyOn(entry, dependencies)) this.#released.add(entry)
-      this.#send(name)
+      this.#steps.send(name)
     }
     this.#wakeByKey.delete(name)
   }

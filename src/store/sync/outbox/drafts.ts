@@ -81,6 +81,7 @@ export class Drafts {
   absorb(draft: OutboxEntry, later: OutboxEntry): void {
     const records = draft.callRecords.filter(record => this.#steps.deduplication.has(record))
     later.callRecords = [...records, ...later.callRecords]
+    later.takePositionOf(draft)
     draft.callRecords = []
     void this.drop(draft)
   }
@@ -109,6 +110,7 @@ export class Drafts {
 
   /** Call when the final form has entered the outbox. It takes the draft's row. */
   replace(draft: OutboxEntry, entry: OutboxEntry): void {
+    entry.takePositionOf(draft)
     if (this.#drafts.delete(draft)) this.#steps.rows.replace(draft, entry)
   }
 

@@ -210,14 +210,19 @@ export class Entries implements OwnWrites {
     { value, seen, request, expiresAtMs }: Omit<Write, 'key' | 'isUpdate'>
   ): void {
     this.#invariants.assert(entry.stage === 'waiting', 'only an unsent write is rebased')
-    this.at.waiting.bytes += (value?.length ?? 0) - (entry.value?.length ?? 0)
+    this.setValue(entry, value)
     for (const later of this.builtOn(entry))
       later.follows = [...new Set([request, ...later.follows])]
     entry.request = request
     entry.follows = []
-    entry.value = value
     entry.seen = seen
     entry.expiresAtMs = expiresAtMs
+  }
+
+  /** Changes the value of a waiting entry. */
+  setValue(entry: OutboxEntry, value: Uint8Array | undefined): void {
+    this.at.waiting.bytes += (value?.length ?? 0) - (entry.value?.length ?? 0)
+    entry.value = value
   }
 
   /**

@@ -36,6 +36,8 @@ import { isUndotted, provisionalDot, withoutProvisional } from './provisional.ts
 type Dependencies = Pick<Run, 'clock' | 'platform' | 'protocol' | 'random'>
 
 export class EntryMaker {
+  /** The position of the last action in the latest dependent write (`OutboxPolicy.positionOf`). */
+  position = 0
   readonly #dependencies: Dependencies
   readonly #entries: Entries
   #lastNumber = 0
@@ -48,6 +50,12 @@ export class EntryMaker {
   /** Call for each entry that an earlier run has made, so that new entries come after it. */
   loaded(entry: OutboxEntry): void {
     this.#lastNumber = Math.max(this.#lastNumber, entry.number)
+    this.#notePosition(entry)
+  }
+
+  #notePosition(entry: OutboxEntry): void {
+    if (entry.isDependent)
+      this.position = this.#dependencies.platform.outboxPolicy?.positionOf(entry) ?? 0
   }
 
   /** True if writes of this key are *dependent writes*, such as actions (`dependent-writes.ts`). */
@@ -68,6 +76,8 @@ export class EntryMaker {
   ): OutboxEntry {
     const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
     entry.isDependent = this.isDependent(entry.name)
+    entry.madeAfter = this.position
+    this.#notePosition(entry)
     entry.seen = withoutProvisional(write.seen)
     entry.change = ownChangeOf(this.#dependencies.protocol.peerId, write)
     const others = this.#entries.of(entry.name)
@@ -130,6 +140,7 @@ export class EntryMaker {
     const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })
     renamed.follows = [entry.request, ...follows]
     renamed.change = entry.change
+    renamed.takePositionOf(entry)
     return renamed
   }
 }

@@ -67,12 +67,12 @@ const fields = {
   /** The index in `refusalReasons`, counted from 1. */
   reason: uint(11, refusalReasons.length),
   dot: nested(12, 'Dot', writeDot, readDot),
-  // An entry has either a receipt, or a rank and a batch, so they share two fields. A row with a
-  // dot has the receipt.
+  // An entry has either a receipt, or a rank, a batch and two positions, so they share four fields.
+  // A row with a dot has the receipt.
   stampOrRank: uint(13),
   wallTimeOrBatch: uint(14),
-  wallMs: uint(15),
-  clusterMs: uint(16),
+  wallMsOrMadeAfter: uint(15),
+  clusterMsOrRefusedAfter: uint(16),
   /** The write's dot, if a read or a feed has shown the write before it was acknowledged. */
   echo: nested(17, 'Dot', writeDot, readDot),
   /**
@@ -119,8 +119,8 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
   const {
     stamp: stampOrRank = entry.rank,
     wallTime: wallTimeOrBatch = entry.batch,
-    wallMs = 0,
-    clusterMs = 0,
+    wallMs: wallMsOrMadeAfter = entry.madeAfter,
+    clusterMs: clusterMsOrRefusedAfter = entry.refusedAfter,
     isUnreadRepetition = false
   } = receipt ?? {}
   const reason = state.stage === 'refused' ? refusalReasons.indexOf(state.reason) + 1 : 0
@@ -143,8 +143,8 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     dot: receipt,
     stampOrRank,
     wallTimeOrBatch,
-    wallMs,
-    clusterMs,
+    wallMsOrMadeAfter,
+    clusterMsOrRefusedAfter,
     echo,
     isUnreadRepetition
   }
@@ -169,6 +169,8 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   if (row.dot === undefined) {
     entry.rank = row.stampOrRank
     entry.batch = row.wallTimeOrBatch
+    entry.madeAfter = row.wallMsOrMadeAfter
+    entry.refusedAfter = row.clusterMsOrRefusedAfter
   }
   return entry
 }
@@ -189,8 +191,8 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
   }
   if (dot === undefined || isProvisional(dot)) return undefined
   const receipt = new Receipt(dot, row.stampOrRank, row.wallTimeOrBatch)
-  receipt.wallMs = row.wallMs
-  receipt.clusterMs = row.clusterMs
+  receipt.wallMs = row.wallMsOrMadeAfter
+  receipt.clusterMs = row.clusterMsOrRefusedAfter
   receipt.isUnreadRepetition = row.isUnreadRepetition
   // Say that Ada retries an update, and her function computes another value than it did at first.
   // The owners keep the first value, and answer with its dot. If her next edit covered that dot, it

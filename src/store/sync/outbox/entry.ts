@@ -87,7 +87,10 @@ export class OutboxEntry implements Write {
   readonly key: Uint8Array
   /** The map key: `key` as a string ({@link toMapKey}). The write itself is known by `request`. */
   readonly name: string
-  /** Only a rebase or a redirect changes the value, the request id and the expiry. */
+  /**
+   * Only a rebase or a redirect changes the value, the request id and the expiry. The value of an
+   * unsent dependent write may also get a mark (`dependent-writes.ts`).
+   */
   value: Uint8Array | undefined
   request: RequestId
   readonly isUpdate: boolean
@@ -113,6 +116,12 @@ export class OutboxEntry implements Write {
 
   /** True if the write waits for all earlier work, such as an upload (`dependent-writes.ts`). */
   isDependent = false
+  /**
+   * The positions of the last actions that were made before this write, and before its refusal
+   * (`OutboxPolicy.positionOf`). The actions between the two were made in reliance on the write.
+   */
+  madeAfter = 0
+  refusedAfter = 0
   /** The entry is sent when no entry of a lower rank waits (`send-order.ts`). */
   rank = 0
   /**
@@ -264,6 +273,11 @@ export class OutboxEntry implements Write {
     last.state.isEndOfSeries = false
     const series = next === undefined ? [seriesOf(this.request), ...earlier] : earlier.with(0, next)
     this.series = series.slice(0, seriesMax)
+  }
+
+  /** Call when this entry contains an earlier edit. The actions since that edit rely on this one. */
+  takePositionOf({ madeAfter }: OutboxEntry): void {
+    this.madeAfter = Math.min(this.madeAfter, madeAfter)
   }
 
   /** True if its writer had seen the other write, so that it supersedes it. */

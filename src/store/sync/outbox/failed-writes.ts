@@ -270,6 +270,7 @@ export class FailedWrites {
   async discard(entry: OutboxEntry): Promise<void> {
     const { deletes } = this.#entries.at.refused.ofBatch(entry.batch)
     const discarded = entry.value === undefined ? [entry] : [entry, ...deletes]
+    this.#steps.dependents.discarding(discarded)
     for (const each of discarded) this.#steps.remove(each)
     this.#steps.rows.updateTogether(discarded)
     this.#steps.notifyChange()

@@ -162,9 +162,11 @@ export class Outbox implements Overlay, SendingOutbox {
       this.invariants
     )
     this.#sender = new Sender(dependencies, this)
-    this.dependents = new DependentWrites(dependencies, this.entries, name =>
-      this.#sender.wake(name, true)
-    )
+    this.dependents = new DependentWrites(dependencies, this.entries, {
+      send: name => this.#sender.wake(name, true),
+      position: () => this.maker.position,
+      storeAndShow: entry => this.#storeAndShow(entry)
+    })
     this.entries.onMove = entry => this.dependents.moved(entry)
     const steps: OutboxSteps = {
       isDevice: this.isDevice,
@@ -653,6 +655,7 @@ export class Outbox implements Overlay, SendingOutbox {
         ...later.callRecords
       ]
     passOnChange(this.#dependencies.protocol.peerId, earlier, later)
+    later.takePositionOf(earlier)
     earlier.replacement = later
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)
