@@ -25,6 +25,7 @@ import { majorityOf } from '../agree/paxos.ts'
 import { lockIdOf, logAround } from '../keys/lock-ids.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { DiskPurge } from './disk-purge.ts'
+import { ancestorsIfMoved } from './moved-copies.ts'
 
 /** A *dot* names one write, as `ACTOR:COUNTER`. */
 interface Lock {
@@ -34,6 +35,8 @@ interface Lock {
   readonly tombstones: readonly string[]
   /** The erased *editions* of its shared text. A new text under the same id has a new edition. */
   readonly editions: readonly string[]
+  /** What recognises the entry's data under other keys: its ancestors (`moved-copies.ts`). */
+  readonly traces?: readonly string[]
 }
 
 const refusal: Verdict = { status: 'rejected', reason: erasedReason }
@@ -48,8 +51,14 @@ const locksIn = (peer: Peer) =>
   peer.collection<Lock>(reservedKeys.erasedEntries, {
     codec: json<Lock>(),
     merge: locks => {
-      const all = (field: keyof Lock) => [...new Set(locks.flatMap(lock => lock[field]))].sort()
-      return { erased: all('erased'), tombstones: all('tombstones'), editions: all('editions') }
+      const all = (field: keyof Lock) =>
+        [...new Set(locks.flatMap(lock => lock[field] ?? []))].sort()
+      return {
+        erased: all('erased'),
+        tombstones: all('tombstones'),
+        editions: all('editions'),
+        traces: all('traces')
+      }
     }
   })
 
@@ -91,6 +100,7 @@ export class EntryLocks implements KeyLocks {
   readonly #peer: Peer
   readonly #purge: DiskPurge
   readonly #locks = new Map<string, Lock>()
+  readonly #traces = new Set<string>()
   #isLoaded = false
   readonly #loading = Promise.withResolvers<void>()
   /** Resolves when the stored locks have been read. */
@@ -115,10 +125,14 @@ export class EntryLocks implements KeyLocks {
   verdictOn(write: LockedWrite): Verdict | undefined {
     const { key, isBacklog } = write
     const lock = this.#locks.size === 0 ? undefined : this.#locks.get(lockIdOf(key))
+    const ancestors = this.#ancestorsOfArrival(write)
+    if (ancestors.some(each => this.#traces.has(each))) return refusal
     // Devices send their offline edits as soon as a server starts, which may be before it has read
     // the locks.
     if (lock === undefined)
-      return isBacklog && !this.#isLoaded && mayBeLate(write) ? notLoaded : undefined
+      return isBacklog && !this.#isLoaded && (mayBeLate(write) || ancestors.length > 0)
+        ? notLoaded
+        : undefined
     const isLate =
       logAround(key) === undefined
         ? buildsOnErased(lock, write)
@@ -126,8 +140,23 @@ export class EntryLocks implements KeyLocks {
     return isLate ? refusal : undefined
   }
 
+  /** The ancestors of an entry that this write moves to a vacant key, if they may matter. */
+  #ancestorsOfArrival({ value, before }: LockedWrite): readonly string[] {
+    if (this.#isLoaded && this.#traces.size === 0) return []
+    return before.siblings.some(each => each.value !== undefined) ? [] : ancestorsIfMoved(value)
+  }
+
+  #enforce(id: string, lock: Lock): void {
+    this.#locks.set(id, lock)
+    for (const trace of lock.traces ?? []) this.#traces.add(trace)
+  }
+
   /** Locks the versions that `key` has had so far. Call it just after the entry's delete. */
-  async lock(key: Uint8Array, editions: readonly string[]): Promise<void> {
+  async lock(
+    key: Uint8Array,
+    editions: readonly string[],
+    traces: readonly string[] = []
+  ): Promise<void> {
     const peer = this.#peer
     const { read, write } = majorityOf(peer)
     const { siblings, context } = await peer.get(key, read)
@@ -143,14 +172,15 @@ export class EntryLocks implements KeyLocks {
       // The deletes of an earlier erasure are left out. Ben may have seen those, and then a new
       // entry, which is now erased too.
       tombstones: siblings.flatMap(({ value, dot }) => (value === undefined ? [dot] : [])),
-      editions: [...new Set([...(old?.editions ?? []), ...editions])]
+      editions: [...new Set([...(old?.editions ?? []), ...editions])],
+      traces: [...new Set([...(old?.traces ?? []), ...traces])]
     })
     await locksIn(peer).update(
       id,
       old => {
         // This server enforces the lock at once, without waiting for the feed.
         const lock = next(old)
-        this.#locks.set(id, lock)
+        this.#enforce(id, lock)
         return lock
       },
       { ...read, ...write }
@@ -176,7 +206,7 @@ export class EntryLocks implements KeyLocks {
           // A lock that cannot be read is not taken for a deleted one.
           if (value === undefined && error !== undefined) continue
           if (value === undefined) this.#locks.delete(id)
-          else if (id !== purgeId) this.#locks.set(id, value)
+          else if (id !== purgeId) this.#enforce(id, value)
           // The first pages repeat an old order, which must not cost each start a compaction. This
           // server's own order needs none either, because `purgeDisks` runs and awaits that one.
           else if (this.#isLoaded && siblings.some(each => each.writerReplica !== peer.replicaId))

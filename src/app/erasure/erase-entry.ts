@@ -33,6 +33,7 @@ import { eraseFiles, type ErasedCollection } from './entry-files.ts'
 import { editionOf, EntryLocks } from './entry-locks.ts'
 import { addressesLeadingTo } from './forwarding-addresses.ts'
 import { forEachIn } from './list-items.ts'
+import { ancestorsAt } from './moved-copies.ts'
 
 /**
  * Implements `eraseEntry`. The package's entry point has the documentation for users, and supplies
@@ -102,16 +103,18 @@ async function deleteAndLock(peer: Peer, place: EntryPath): Promise<void> {
   const key = keyBytes(place)
   const editions = new Set<string>()
   await forEachIn(peer, logOf(key), {}, async item => editions.add(editionOf(item.itemText ?? '')))
-  await deleteEntry(peer, key)
-  await EntryLocks.of(peer).lock(key, [...editions])
+  const ancestors = (await deleteEntry(peer, key)).flatMap(value => ancestorsAt(place, value))
+  await EntryLocks.of(peer).lock(key, [...editions], ancestors)
 }
 
-async function deleteEntry(peer: Peer, key: Uint8Array): Promise<void> {
+/** Resolves to the values that it has deleted. */
+async function deleteEntry(peer: Peer, key: Uint8Array): Promise<readonly Uint8Array[]> {
   const { read, write } = majorityOf(peer)
-  const { siblings, context } = await peer.get(key, read)
+  const { siblings, values, context } = await peer.get(key, read)
   // An expired value reads as deleted, but is still deleted here. Otherwise the store would delete
   // it later, as an ordinary write, whose history record would have the value.
   if (siblings.length > 0) await peer.delete(key, context, write)
+  return values
 }
 
 async function eraseRow(peer: Peer, list: string, id: string): Promise<void> {

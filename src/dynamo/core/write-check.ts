@@ -100,6 +100,7 @@ export const erasedReason = 'This entry has been erased.'
 
 /** A write of a value, as the locks see it. */
 export interface LockedWrite extends Pick<AcceptedWrite, 'key' | 'before' | 'seen'> {
+  readonly value: Uint8Array
   /** True if it has waited in a device's outbox, so that no caller waits for its answer. */
   readonly isBacklog: boolean
 }

@@ -224,7 +224,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const { locks } = this.dependencies.writeCheck
     const { key, seen, value, madeAtMs } = put
     const isBacklog = grants !== undefined && madeAtMs !== 0
-    const locked = value && locks?.verdictOn({ key, before, seen, isBacklog })
+    const locked = value && locks?.verdictOn({ key, value, before, seen, isBacklog })
     return locked ?? (grants && lateWriteVerdict(before, delta))
   }
 

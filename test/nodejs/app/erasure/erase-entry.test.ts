@@ -95,6 +95,25 @@ test('an edit that has missed a move is refused too, and the earlier history goe
   expect(await historyOf(stored.customers, '1').lines()).toEqual([])
 })
 
+test('an offline move brings the entry back nowhere, and a new entry of its id may move', async () => {
+  const { app, phone, stored, his, refusal } = await firm()
+  await stored.plain.put('1', cara)
+  await his.plain.entries()
+  phone.cutNetwork(true)
+  await stored.plain.update('1', tick)
+  await moveEntry(his.plain, '1', { newId: '2', change: old => ({ ...old, name: 'Cara Lee' }) })
+  await moveEntry(his.plain, '2', { to: his.plain.in('2026') })
+  await eraseEntry(app.peer, stored.plain, '1')
+  expect(await refusal()).toContain('has been erased')
+  expect([await stored.plain.keys(), await stored.plain.in('2026').keys()]).toEqual([[], []])
+
+  await stored.plain.put('1', { ...cara, name: 'Dan' })
+  await until(async () => (await his.plain.get('1')).value?.name === 'Dan')
+  await moveEntry(his.plain, '1', { newId: '3' })
+  await phone.sent()
+  expect(await stored.plain.keys()).toEqual(['3'])
+})
+
 test('offline typing brings no shared text back, and a new text may have the id', async () => {
   const { app, phone, refusal } = await firm()
   const key = ['notes:firm', '1'] as const
