@@ -35,7 +35,10 @@ interface Lock {
   readonly tombstones: readonly string[]
   /** The erased *editions* of its shared text. A new text under the same id has a new edition. */
   readonly editions: readonly string[]
-  /** What recognises the entry's data under other keys: its ancestors (`moved-copies.ts`). */
+  /**
+   * What recognises the entry's data under other keys: its ancestors (`moved-copies.ts`), and the
+   * hash and colon with which the ids of its history records begin.
+   */
   readonly traces?: readonly string[]
 }
 
@@ -120,6 +123,11 @@ export class EntryLocks implements KeyLocks {
 
   covers(key: Uint8Array): boolean {
     return this.#locks.size > 0 && this.#locks.has(lockIdOf(key))
+  }
+
+  wasErased(key: Uint8Array): boolean {
+    const item = toMapKey(partsOf(key)?.[1] ?? key)
+    return this.covers(key) || this.#traces.has(item.slice(0, item.indexOf(':') + 1))
   }
 
   verdictOn(write: LockedWrite): Verdict | undefined {

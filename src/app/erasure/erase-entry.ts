@@ -104,7 +104,7 @@ async function deleteAndLock(peer: Peer, place: EntryPath): Promise<void> {
   const editions = new Set<string>()
   await forEachIn(peer, logOf(key), {}, async item => editions.add(editionOf(item.itemText ?? '')))
   const ancestors = (await deleteEntry(peer, key)).flatMap(value => ancestorsAt(place, value))
-  await EntryLocks.of(peer).lock(key, [...editions], ancestors)
+  await EntryLocks.of(peer).lock(key, [...editions], [...ancestors, boundsOf(...place).from])
 }
 
 /** Resolves to the values that it has deleted. */

@@ -111,6 +111,8 @@ export interface LockedWrite extends Pick<AcceptedWrite, 'key' | 'before' | 'see
  */
 export interface KeyLocks {
   covers(key: Uint8Array): boolean
+  /** True if an erasure has deleted this key: an entry, its shared text or its history. */
+  wasErased(key: Uint8Array): boolean
   verdictOn(write: LockedWrite): Verdict | undefined
 }
 

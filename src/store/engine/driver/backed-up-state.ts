@@ -57,7 +57,7 @@ export async function gravesDelivered(
 
 /**
  * Turns each value that the owners' graves cover into a new write, so that an import can bring
- * deleted values back on purpose.
+ * deleted values back on purpose. What the app has erased stays buried.
  */
 export async function unburied(
   run: MemberRun,
@@ -66,9 +66,10 @@ export async function unburied(
 ): Promise<readonly KeyCopy[]> {
   const asked = all(copies, ({ key }) => run.ringPeer.graveExchange.ofOwners(key))
   const graves = await runTask(run, asked, signal)
-  return copies.flatMap(({ key, record }, index) =>
-    withBuriedAsNewWrites(record, graves[index] ?? []).map(part => ({ key, record: part }))
-  )
+  return copies.flatMap(({ key, record }, index) => {
+    if (run.options.hooks.locks?.wasErased(key) === true) return { key, record }
+    return withBuriedAsNewWrites(record, graves[index] ?? []).map(part => ({ key, record: part }))
+  })
 }
 
 /**

@@ -1,6 +1,9 @@
 /** The lock of an erased entry holds at each of several servers, also long after the delete. */
 import { expect, test } from 'vitest'
 import { EntryLocks } from '../../../../src/app/erasure/entry-locks.ts'
+import { eraseEntryOn } from '../../../../src/app/erasure/erase-entry.ts'
+import { boundsOf } from '../../../../src/app/history/stored.ts'
+import { historyOfName } from '../../../../src/app/keys/history-names.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { Stage } from './stage.ts'
@@ -33,4 +36,28 @@ test('full servers lock an entry whose tombstone is reaped, and each refuses its
     )
   const created = await cluster.ask(servers[1], peer => peer.put(key, null, 'Dan'))
   await cluster.ask(servers[2], peer => peer.put(key, created.context, 'Dan Lee'))
+})
+
+test('a restore that brings deleted values back leaves an erased entry and its history out', async () => {
+  const stage = new Stage({ partitions: 8, tombstoneGraceMs: 60_000 })
+  const { cluster } = stage
+  const server = stage.addBackEnd(({ peer }) => EntryLocks.of(peer), {})
+  await cluster.comeUp()
+  const recordOf = (id: string) =>
+    [historyOfName('customers'), `${boundsOf('customers', id).from}1`] as const
+  const keys = [key, recordOf('1'), ['customers', '2'], recordOf('2')] as const
+  const backup = await cluster.ask(server, async peer => {
+    for (const each of keys) await peer.put(each, null, 'old')
+    const chunks: Uint8Array[] = []
+    for await (const chunk of peer.export()) chunks.push(chunk)
+    for (const each of keys.slice(2)) await peer.delete(each, (await peer.get(each)).context)
+    await eraseEntryOn(async function* () {}, peer, { list: key[0] }, key[1])
+    return Buffer.concat(chunks)
+  })
+  await cluster.run(200_000)
+  const texts = await cluster.ask(server, async peer => {
+    await peer.import(backup, { stale: 'restore' })
+    return Promise.all(keys.map(async each => (await peer.get(each)).texts))
+  })
+  expect(texts).toEqual([[], [], ['old'], ['old']])
 })
