@@ -216,6 +216,11 @@ const exceptions: readonly Exception[] = [
     to: ['store/peer/collections/outlined-entry.ts', 'store/peer/collections/resolve.ts']
   },
   {
+    reason: 'A lock must recognise an erased entry that a device has moved to another key.',
+    from: ['app/erasure'],
+    to: ['store/crdt/moved-copies.ts']
+  },
+  {
     reason: 'A model must judge a value by its schema exactly as a collection does.',
     from: ['app/model'],
     to: ['store/crdt/schema.ts', 'store/crdt/added-issues.ts']

@@ -99,8 +99,9 @@ describe('the app and the integrations', () => {
       .flatMap(file => unexportedNames(readText(file), exported))
     const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedEntry']
     const ofSchema = ['issuesOf', 'newIssueOf', 'Issue', 'Schema', 'blankLeavesOf']
+    const ofLocks = ['ancestorsAt', 'ancestorsIfMoved']
     const others = ['rebased', 'copyWithoutMinusZero', 'isInvitationLink', 'OutlinedEntry']
-    expect(new Set(names)).toEqual(new Set([...ofCheck, ...ofSchema, ...others]))
+    expect(new Set(names)).toEqual(new Set([...ofCheck, ...ofSchema, ...ofLocks, ...others]))
   })
 
   test('a planted import of an inner name is found', () => {

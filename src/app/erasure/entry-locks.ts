@@ -25,7 +25,7 @@ import { majorityOf } from '../agree/paxos.ts'
 import { lockIdOf, logAround } from '../keys/lock-ids.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { DiskPurge } from './disk-purge.ts'
-import { ancestorsIfMoved } from './moved-copies.ts'
+import { ancestorsIfMoved } from '../../store/crdt/moved-copies.ts'
 
 /** A *dot* names one write, as `ACTOR:COUNTER`. */
 interface Lock {

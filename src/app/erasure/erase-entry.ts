@@ -33,7 +33,7 @@ import { eraseFiles, type ErasedCollection } from './entry-files.ts'
 import { editionOf, EntryLocks } from './entry-locks.ts'
 import { addressesLeadingTo } from './forwarding-addresses.ts'
 import { forEachIn } from './list-items.ts'
-import { ancestorsAt } from './moved-copies.ts'
+import { ancestorsAt } from '../../store/crdt/moved-copies.ts'
 
 /**
  * Implements `eraseEntry`. The package's entry point has the documentation for users, and supplies

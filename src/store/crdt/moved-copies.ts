@@ -2,16 +2,16 @@
  * Recognises an erased entry under another key. Ben moves a customer to the archive offline, while
  * she is erased. His write creates a key that has no lock. But the value of a data type names the key
  * at which it began, and the writes that it goes back to. A hash of each such pair is an *ancestor*,
- * and the lock lists those of the erased value. A new entry under the same id has other ancestors.
+ * and the lock lists those of the erased value (`app/erasure/entry-locks.ts`). A new entry under the
+ * same id has other ancestors.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import type { EntryPath } from '../../dynamo/core/move-traces.ts'
-import { arrivalOf, lineageOf, originOf } from '../../store/crdt/arrivals.ts'
-import type { DotStore } from '../../store/crdt/dot-store.ts'
-import { decodeStore } from '../../store/crdt/dot-store.ts'
-import { ancestorsOf } from '../../store/crdt/common-history.ts'
-import { utf8 } from '../../store/support/text.ts'
+import { arrivalOf, lineageOf, originOf } from './arrivals.ts'
+import { decodeStore, type DotStore } from './dot-store.ts'
+import { ancestorsOf } from './common-history.ts'
+import { utf8 } from '../support/text.ts'
 
 /** For each of a value's three kinds of ancestors. A map may have thousands. */
 const ancestorsMax = 32
