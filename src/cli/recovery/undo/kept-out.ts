@@ -5,7 +5,7 @@
  *
  * Each entry of a backup has a `kind`: `'replica'` for a replica's copy, `'unsent'` for a write
  * from the outbox, and `'kept'` for a cached copy. Cached copies are not counted, and neither are
- * values that have expired since the backup.
+ * values that have expired since the backup, or entries that are erased.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -14,6 +14,7 @@ import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import type { Access } from '../../access/access.ts'
 import { currentKeys } from '../../data/entries/current-items.ts'
 import { valuesOf } from '../../data/entries/entry-format.ts'
+import { ErasedUsers } from '../../data/entries/erased-users.ts'
 import { copiesText } from '../../shell/report/backup-summary.ts'
 import { bytesOf } from '../../shell/terminal/backup-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
@@ -43,6 +44,7 @@ export async function countSuperseded(
   let superseded = 0
   let deleted = 0
   let compared = 0
+  const erased = new ErasedUsers(access, { signal: terminal.interrupted })
   try {
     for await (const { head, entries } of readBackup(bytesOf(file))) {
       const saved = entries
@@ -52,12 +54,15 @@ export async function countSuperseded(
         .map(({ key, record }) => ({ key, values: lastingValuesOf(siblingsIn(record)) }))
         .filter(({ values }) => values.length > 0)
       const keys = saved.map(({ key }) => key)
+      const erasedAtMs = await erased.entriesErasedAtMs(keys)
       let index = 0
       for await (const { siblings } of currentKeys(access, keys, {
         signal: terminal.interrupted
       })) {
         const now = valuesOf(siblings)
+        const isErased = now.length === 0 && erasedAtMs[index] !== undefined
         const then = saved[index++]?.values ?? []
+        if (isErased) continue
         superseded += then.filter(value => !now.some(other => equalBytes(other, value))).length
         if (now.length === 0) deleted += then.length
       }

@@ -398,3 +398,13 @@ test('an import and an undo leave an erased entry out, but not a new one with it
   await undo('after.tar.gz')
   expect(await names()).toEqual(['Cleo', 'Ben'])
 })
+
+test('a restore does not miss the entry that an erasure keeps out', async () => {
+  const { mesh, ok, folder } = await app()
+  const customers = mesh.peer.collection('customers', { of: text() })
+  await customers.put('1', 'Ada')
+  await writeFile(join(folder, 'before.backup'), mesh.peer.export())
+  await eraseEntry(mesh.peer, customers, '1')
+  expect(await ok('restore', 'before.backup', '--stale', 'restore')).toMatchObject({ keptOut: 0 })
+  expect(await customers.keys()).toEqual([])
+})
