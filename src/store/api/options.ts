@@ -156,7 +156,8 @@ export interface PeerOptions {
    * device, a `put` without an explicit `w` succeeds on the local disk alone while other peers are
    * unreachable. The write is handed off to its owners later. A new folder with `join` is a script,
    * and so not durable, unless it names `listen`, `announce`, `zone`, `weight` or `replicas: 'all'`.
-   * A folder stays what its first run has made it.
+   * A folder stays what its first run has made it. A group's folder is durable, but without one of
+   * these options its `stop()` delivers first, as a script's does.
    * @default true under Node.js, false in a browser, in a script and with storage 'memory'
    */
   readonly durable?: boolean | undefined

@@ -98,7 +98,7 @@ export interface CheckedPeerOptions {
   readonly settleMs: number
   /** True for a peer that is not durable and names no `weight`. It owns nothing beside N servers. */
   readonly isStandby: boolean
-  /** Set for a device with a folder that may never run again (`script-options.ts`). */
+  /** Set for a peer with a folder that may never run again (`script-options.ts`). */
   readonly isScript?: true
   readonly tombstoneGraceMs: number
   readonly logger: Logger

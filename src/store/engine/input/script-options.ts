@@ -2,6 +2,9 @@
  * Tells a *script* with a folder from a server. Say that Ada's import joins her three servers once.
  * As a durable member it would own keys for ever, since no server is evicted for being away. So a
  * new folder that joins a ring is a device, unless the program describes a server.
+ *
+ * In a group, a nightly script and an always-on copy have the same options. Such a folder stays
+ * durable, since the members may count on it. It only ends as a script does, by a last delivery.
  */
 import type { MemberRecord } from '../../../dynamo/core/members/member-record.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
@@ -24,8 +27,11 @@ export function withScriptDefaults(
   last: MemberRecord | undefined
 ): CheckedPeerOptions {
   const hasFolder = options.durable && typeof options.storage === 'string'
+  if (!hasFolder) return options
+  if (isFullyReplicated(options))
+    return options.relays.length > 0 ? { ...options, isScript: true } : options
   const isDevice = last === undefined ? options.join.length > 0 : !last.durable
-  return hasFolder && isDevice && !isFullyReplicated(options)
+  return isDevice
     ? { ...options, durable: false, weight: 1, isStandby: true, isScript: true }
     : options
 }

@@ -136,14 +136,16 @@ export class LastDelivery {
 
   /**
    * True for a peer that has promised nothing: it knows no other member, and was never given
-   * anybody to join. A group's founder is such a peer, unless it has a mailbox.
+   * anybody to join. A group's founder is such a peer, unless it has a mailbox. One with a
+   * folder has none either if its relays have said that they keep none.
    */
   get #isLone(): boolean {
     const { run, mailboxes } = this.#peer
-    const { relays, lan, founder } = run.options
+    const { relays, lan, founder, isScript } = run.options
     const seeksOthers =
       run.connectivity.addresses.length > 0 || (!founder && (relays.length > 0 || lan))
-    return !seeksOthers && mailboxes === undefined && isAlone(run)
+    const lacksMailbox = mailboxes === undefined || (isScript === true && mailboxes.areUnused)
+    return !seeksOthers && lacksMailbox && isAlone(run)
   }
 }
 
@@ -156,7 +158,7 @@ const wording = {
   },
   folder: {
     ends: 'This peer ends with work that may exist only in its folder.',
-    retry: 'Start it on that folder again when a server can be reached',
+    retry: 'Start it on that folder again when a server, a member or a mailbox can be reached',
     refusals: 'says why in its next run',
     discard: 'To leave such work to the next run'
   }

@@ -603,7 +603,8 @@ function optionsOfKind(
 ): CheckedPeerOptions {
   if (isClient)
     return { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
-  return longLived.namesItsKind ? given : withScriptDefaults(given, last)
+  // A frozen peer is only opened to be copied to a new link, so it has nothing to deliver.
+  return longLived.namesItsKind || longLived.isFrozen ? given : withScriptDefaults(given, last)
 }
 
 /**

@@ -73,7 +73,11 @@ export function isAlone({ ringPeer }: Dependencies): boolean {
 export function hasOnlyCopies(run: Dependencies): boolean {
   const { ringPeer, options } = run
   if (options.isReadOnly) return false
-  if (isFullyReplicated(options)) return holdersOf(run).hasSelfAcknowledged
+  if (isFullyReplicated(options)) {
+    // A group's script is durable, but unlike a server it is not there to hand its writes out later.
+    const holders = holdersOf(run)
+    return options.isScript ? !holders.areAllShared : holders.hasSelfAcknowledged
+  }
   return (ringPeer.member?.index.keys ?? 0) > 0 && (isAlone(run) || mayHaveUnhintedWrites(ringPeer))
 }
 

@@ -1,6 +1,12 @@
-/** A new folder that joins a ring is a script's, unless the program describes a server. */
+/** A new folder that joins a ring or a group is a script's, unless the program describes a server. */
 import { expect, onTestFinished, test } from 'vitest'
-import { createPeer, type Peer, type PeerOptions } from '../../../../src/entry/nodejs.ts'
+import {
+  createInvite,
+  createPeer,
+  type Peer,
+  type PeerOptions
+} from '../../../../src/entry/nodejs.ts'
+import { startRelay } from '../../../../src/entry/relay.ts'
 import { addressOf, startPeer, temporaryFolder, until } from '../../../setup/peers.ts'
 
 /** The peers of `startPeer` name `listen`, so they are all servers. */
@@ -52,4 +58,25 @@ test('a folder stays what its first run has made it', async () => {
   await (await unnamed({ storage: ofServer, join, durable: true })).stop()
   expect(isDurable(await unnamed({ storage: ofServer, join }))).toBe(true)
   expect(isDurable(await unnamed({ storage: ofScript }))).toBe(false)
+})
+
+test('in a group, stop rejects while the relay is down, and the next run delivers', async () => {
+  const [mailboxes, storage] = [await temporaryFolder(), await temporaryFolder()]
+  const before = await startRelay({ port: 0, mailboxes })
+  const invite = { ...createInvite({ relays: before.url }), iceServers: [] }
+  await before.stop()
+  const offline = { ...invite, storage, timeoutMs: 200 }
+  // A run that writes nothing has nothing to lose.
+  await (await unnamed(offline)).stop()
+  const script = await unnamed(offline)
+  await script.put('order', null, 'tea')
+  await expect(script.stop()).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+  // An always-on copy keeps its writes itself.
+  await (await unnamed({ ...offline, durable: true })).stop()
+
+  const relay = await startRelay({ port: Number(new URL(before.url).port), mailboxes })
+  onTestFinished(() => relay.stop())
+  await (await unnamed({ ...invite, storage })).stop({ timeoutMs: 50_000 })
+  const ben = await unnamed({ ...invite, storage: 'memory', timeoutMs: 50_000 })
+  expect((await ben.get('order')).texts).toEqual(['tea'])
 })
