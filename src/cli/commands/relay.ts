@@ -4,6 +4,7 @@
  * *album*). `src/relay/README.md` is its map.
  */
 import { once } from 'node:events'
+import { mustKeepMailboxes } from '../../platforms/nodejs/app-folder/volume.ts'
 import {
   fileLimitDefaults,
   mailboxLimitDefaults,
@@ -253,13 +254,15 @@ export const relayCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     await checkMetricsPort(invocation)
+    const mailboxes = mailboxesOf(invocation, terminal)
+    if (mailboxes !== undefined) await mustKeepMailboxes(mailboxes.storage, terminal.environment)
     const { startRelay } = await import('../../entry/relay.ts')
     const relay = await startRelay({
       ...addressOf(invocation, terminal),
       origins: invocation.has('origin') ? invocation.list('origin') : undefined,
       proxies: invocation.has('proxy') ? invocation.list('proxy') : undefined,
       limits: givenLimits(invocation, limitHelp),
-      mailboxes: mailboxesOf(invocation, terminal),
+      mailboxes,
       // With `--metrics-port`, `/metrics` is taken off the relay's own port.
       metrics: invocation.has('metrics-port') ? false : undefined,
       onWarning: message => terminal.note(`warning: ${message}`)

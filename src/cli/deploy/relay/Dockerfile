@@ -11,10 +11,12 @@ FROM $BASE
 ARG PACKAGE
 WORKDIR /opt/dynamesh
 RUN npm install --allow-remote=all --no-audit --no-fund "${PACKAGE:?give --build-arg PACKAGE=the address of a tarball}" && mkdir /data && chown node:node /data
-ENV PATH=/opt/dynamesh/node_modules/.bin:$PATH PORT=4310
-# Mount a volume at /data. It is not declared here, because Railway refuses a file that does.
+ENV NODE_ENV=production PATH=/opt/dynamesh/node_modules/.bin:$PATH PORT=4310
+# The mailboxes go below this folder, and the relay does not start without a volume there. None is
+# declared here, because Railway refuses a file that does.
+WORKDIR /data
 USER node
 EXPOSE 4310
 # A host may set another PORT. Further flags are the container's arguments, or are in RELAY_FLAGS
 # where a host such as Railway cannot add arguments.
-ENTRYPOINT ["sh", "-c", "exec dynamesh relay --host 0.0.0.0 --port $PORT --metrics-port 4311 --mailboxes /data/mailboxes $RELAY_FLAGS \"$@\"", "relay"]
+ENTRYPOINT ["sh", "-c", "exec dynamesh relay --host 0.0.0.0 --port $PORT --metrics-port 4311 $RELAY_FLAGS \"$@\"", "relay"]
