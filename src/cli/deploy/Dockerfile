@@ -5,11 +5,11 @@ FROM $BASE
 ARG PACKAGE
 WORKDIR /opt/dynamesh
 RUN npm install --allow-remote=all --no-audit --no-fund "${PACKAGE:?give --build-arg PACKAGE=the address of a tarball}" && mkdir /data && chown node:node /data
-ENV PATH=/opt/dynamesh/node_modules/.bin:$PATH
+ENV NODE_ENV=production PATH=/opt/dynamesh/node_modules/.bin:$PATH
 USER node
 # The default data folder is below this one, so `dynamesh status` in the container needs no flag.
+# Mount a volume here. None is declared, since an anonymous one would hide that it was forgotten.
 WORKDIR /data
-VOLUME /data
 EXPOSE 4301 4302
 HEALTHCHECK --start-period=5m CMD ["node", "-e", "fetch('http://127.0.0.1:4303/health').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["dynamesh", "start", "--host", "0.0.0.0", "--metrics-port", "4303"]

@@ -38,9 +38,11 @@ export async function startBackedUpPeer(
   const start = backup && { backup, waitMs: 0, warn }
   const isAlone = !isJoining(invocation, terminal)
   // Every store has the file `FORMAT`.
-  const isNew = isAlone && (!existsSync(join(data, 'FORMAT')) || existsSync(markerIn(data)))
-  if (isNew && start) await restoreUnreachable(start, options)
-  else if (isNew && !startsAnew(variables)) await mustBeOnVolume(data, variables)
+  const isNew = !existsSync(join(data, 'FORMAT')) || existsSync(markerIn(data))
+  if (isNew && isAlone && start) await restoreUnreachable(start, options)
+  // A server that joins others needs a volume too, since one deploy may replace them all.
+  if (isNew && !start && options.weight !== 0 && !startsAnew(variables))
+    await mustBeOnVolume(data, variables)
 
   const peer = await createPeer(options)
   try {

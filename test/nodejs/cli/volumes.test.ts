@@ -43,3 +43,12 @@ test('a relay keeps no mailboxes there, unless its operator consents', async () 
   mkdirSync(`${folder}/earlier`)
   expect((await relay(`--mailboxes ${folder}`)).code).toBe(0)
 })
+
+test('a server stores no data there, also if it joins others', async () => {
+  // `VOLUME` makes an anonymous volume, which passes the check and is lost with the container.
+  expect.soft(readText('src/cli/deploy/Dockerfile')).not.toMatch(/^VOLUME/m)
+  const words = `start --cluster shop --port 0 --ws-port 0 --data ${await folderOnNoVolume()}`
+  expect(await runIn('Dockerfile', words)).toMatchObject(refused)
+  expect(await runIn('Dockerfile', `${words} --join /ip4/127.0.0.1/tcp/1`)).toMatchObject(refused)
+  expect((await runIn('Dockerfile', words, { DYNAMESH_START_ANEW: today })).code).toBe(0)
+})
