@@ -41,6 +41,8 @@ export interface Settings {
   /** How long the start waits for a folder that another process uses, or for another machine. */
   readonly folderWaitMs: number
   readonly backup: BackupSettings | undefined
+  /** True for `backup: false`, which tells a backup that was ended from one that was forgotten. */
+  readonly declinesBackup: boolean
   readonly logger: Logger
   readonly peer: Partial<PeerOptions>
 }
@@ -130,6 +132,7 @@ export function settingsOf(options: AnyServerOptions): Settings {
     peer,
     folder: resolve(data),
     backup: backup && { ...backup, filesVariables: filesBucket?.variables },
+    declinesBackup: options.backup === false,
     filesBucket,
     uploadsPlace: uploadsPlaceOf(options, resolve(data)),
     earlierAuthorities: [peer.authority ?? []].flat(),

@@ -50,7 +50,7 @@ export async function startBackedUpPeer(
     if (start === undefined) {
       // If this server had a backup before, that backup will lack the commits of this run. The
       // server records that, so that a later restore can warn of the gap.
-      await recordBackupGap(peer, warn)
+      await recordBackupGap(peer, warn, variables)
       return peer
     }
     // A store may also be empty because its earlier starts lacked the backup's variables.

@@ -61,6 +61,7 @@ export interface StoreSettings extends FolderSettings {
   readonly folderWaitMs: number
   readonly islandMs: number | undefined
   readonly backup: BackupSettings | undefined
+  readonly declinesBackup: boolean
   readonly logger: Logger
   readonly peer: Partial<PeerOptions>
 }
@@ -148,7 +149,13 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     const connect = isReturning ? await checkReturningMachine(peer, settings) : undefined
     await opened.writeLabel()
     if (backupStart && stores) backup = await startBackup(peer, backupStart, folder)
-    else await recordBackupGap(peer, message => logger.warn(message))
+    else
+      await recordBackupGap(
+        peer,
+        message => logger.warn(message),
+        process.env,
+        settings.declinesBackup
+      )
     // Once a returning machine connects, the others send it writes at once. It cannot take them
     // until the app has given this peer its model, which happens after this function. So it
     // connects as late as possible, to keep the wait of those writes short.

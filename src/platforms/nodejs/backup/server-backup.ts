@@ -15,6 +15,7 @@ import { runOf } from '../../../store/peer/service/direct-link.ts'
 import { readCheckpoint, writeCheckpoint } from '../../../store/backup/checkpoint.ts'
 import { BackupStream } from '../../../store/backup/stream.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
+import { anewAdvice, startsAnew } from '../../../store/support/start-anew.ts'
 import { AppFiles } from './app-files.ts'
 import { sealedBucketOf } from './cipher.ts'
 
@@ -125,12 +126,27 @@ const incompleteError = ({ location, problem }: BackupStatus): StoreError =>
  * Call at a start without a backup. If the server had a backup before, its commits from now on are
  * missing from it. This records that gap. If the backup is turned on again, its next segment says
  * so, and a restore can warn of the gap.
+ *
+ * A deploy may have dropped the variable by mistake, which nobody would notice until the machine is
+ * lost. So in production the gap needs a consent, or this throws `ERR_CONFIG`. The recorded gap
+ * stands for that consent at later starts. `isDeclined` is true for the option `backup: false`.
  */
-export async function recordBackupGap(peer: Peer, warn: BackupStart['warn']): Promise<void> {
+export async function recordBackupGap(
+  peer: Peer,
+  warn: BackupStart['warn'],
+  variables: Readonly<Record<string, string | undefined>>,
+  isDeclined = false
+): Promise<void> {
   const { storage } = runOf(peer)
   const checkpoint = await readCheckpoint(storage)
   // `noted` is the number of a segment, so it is missing if there never was a backup.
   if (checkpoint.noted === undefined || checkpoint.hasGap === true) return
+  if (variables['NODE_ENV'] === 'production' && !isDeclined && !startsAnew(variables))
+    throw new StoreError(
+      'ERR_CONFIG',
+      'This server had a continuous backup, and this start names none. Set DYNAMESH_BACKUP again. ' +
+        `To go on without a backup, ${anewAdvice()} once, which keeps the folder's data.`
+    )
   warn(
     'This server had a continuous backup, and now runs without it. No moment from now on can be ' +
       'restored. If that is a mistake, set DYNAMESH_BACKUP again.'

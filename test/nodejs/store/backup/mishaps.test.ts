@@ -2,7 +2,7 @@
 import { cp, mkdir, readdir, readFile, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderStorage } from '../../../../src/app/files/server/folder-storage.ts'
 import { pausedBy, pauseKey } from '../../../../src/app/keys/action-keys.ts'
 import { smallS3 } from '../../../setup/buckets/small-s3.ts'
@@ -141,6 +141,25 @@ test('a run without the backup warns, and no undo goes back into its time', asyn
   expect([undo.code, await countOf(peer, 'tuesday')]).toEqual([74, 1])
 })
 
+test.for(['variable', 'option'])(
+  'in production, a backup is dropped only with a consent by the %s',
+  async consent => {
+    const { mesh, data } = await (await inFolder()).machine()
+    await addOne(mesh.peer)
+    await mesh.stop()
+    vi.stubEnv('NODE_ENV', 'production')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    // A supervisor tries again, and must not get through by that.
+    for (let attempt = 0; attempt < 2; attempt++)
+      await expect(backEnd({ data })).rejects.toThrow(/had a continuous backup/)
+    const today = new Date().toISOString().slice(0, 10)
+    if (consent === 'variable') vi.stubEnv('DYNAMESH_START_ANEW', today)
+    await (await backEnd(consent === 'option' ? { data, backup: false } : { data })).mesh.stop()
+    vi.stubEnv('DYNAMESH_START_ANEW', undefined)
+    expect(await countOf((await backEnd({ data })).mesh.peer)).toBe(1)
+  }
+)
+
 test.for(['folder', 'bucket'])(
   'a path that is too high in a %s starts no empty app',
   async kind => {
@@ -161,6 +180,9 @@ test('a restored copy that starts without its backup is paused', async () => {
   await (await machine()).mesh.stop()
   const data = await newFolder()
   await runCommand(['restore', '--at', 'now', '--data', data], { environment })
+  // A rehearsal needs no consent to run without the backup, also in production.
+  vi.stubEnv('NODE_ENV', 'production')
+  onTestFinished(() => void vi.unstubAllEnvs())
   const { mesh, warnings } = await backEnd({ data })
   expect(warnings.join()).toContain('dynamesh actions resume')
   expect((await mesh.peer.get(pauseKey)).texts).toEqual([pausedBy.rehearsal])
