@@ -77,6 +77,7 @@ export const backupCommand: Command = {
     }
     const lacksOfServer =
       label === undefined ? [...(await lackedPartitions(access)), ...lackedAlbum(folder)] : []
+    if (isPiped) terminal.makeOutputPrivate()
     const deliver = <Summary>(copy: Copy<Summary>): Promise<Summary> =>
       isPiped ? copy(chunk => terminal.printBytes(chunk).catch(failIfPipeClosed)) : save(file, copy)
     const summary = await deliver<BackupSummary | AppSummary>(async write => {

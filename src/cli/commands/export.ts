@@ -103,6 +103,7 @@ export const exportCommand: Command = {
         table === undefined
           ? writeLines(exporting, write)
           : writeTable(exporting, table, reader, write)
+      if (file === undefined) terminal.makeOutputPrivate()
       return file === undefined ? copy(chunk => terminal.printBytes(chunk)) : save(file, copy)
     })
 

@@ -9,7 +9,7 @@ export const secretCommand: Command = {
   name: 'secret',
   summary: 'Make a secret for a cluster.',
   description: [
-    'Prints a new secret. Whoever knows it is a member with all rights, so keep it in a file that only you can read (`umask 077; dynamesh secret > shop.secret`), and give it to each peer with --secret-file, or in the variable DYNAMESH_SECRET.',
+    'Prints a new secret. Whoever knows it is a member with all rights, so `dynamesh secret > shop.secret` makes a file that only you may read. Give it to each peer with --secret-file, or in the variable DYNAMESH_SECRET.',
     'To change the secret of a running cluster, put the new one as the first line in the file of each peer, above the old one, and restart the peers one after the other; then take the old line away and restart them again.'
   ],
   arguments: [],
@@ -20,6 +20,7 @@ export const secretCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const secret = createSecret()
+    terminal.makeOutputPrivate()
     await terminal.print(invocation.switch('json') ? printableJson({ secret }) : secret)
     return exitCode.ok
   }

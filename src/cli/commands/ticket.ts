@@ -110,6 +110,7 @@ export const ticketCommand: Command = {
       limits: Object.values(limits).some(limit => limit !== undefined) ? limits : undefined,
       lifetimeMs: invocation.number('lifetime')
     })
+    terminal.makeOutputPrivate()
     await terminal.print(invocation.switch('json') ? printableJson({ ticket }) : ticket)
     return exitCode.ok
   }

@@ -68,7 +68,8 @@ test('three servers on one machine share a key', async () => {
 test('three servers with one secret form a ring', async () => {
   const folder = await temporaryFolder()
   writeFileSync(join(folder, 'shop.secret'), createSecret(), { mode: 0o600 })
-  const [first = '', other = ''] = commandsOf('servers.md', 'On three machines')
+  // The first command makes that file.
+  const [, first = '', other = ''] = commandsOf('servers.md', 'On three machines')
   await ringOf([first, other, other], folder)
   await expectThreeUp(folder)
 })

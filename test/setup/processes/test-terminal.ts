@@ -56,6 +56,7 @@ export async function runCommand(
       options.onPrint?.(text)
     },
     printBytes: async bytes => void output.push(Buffer.from(bytes)),
+    makeOutputPrivate: () => undefined,
     redraw: line => void (options.isTerminal === true ? notes.push(`\r${line}`) : 0),
     note: text => void notes.push(`${printableLines(text)}\n`),
     tellParent: message => void messages.push(message)

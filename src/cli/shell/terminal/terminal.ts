@@ -5,6 +5,7 @@
  * Text is *made printable* by escaping the characters that could act on a terminal, because keys
  * and values come from other peers.
  */
+import { fchmodSync, fstatSync } from 'node:fs'
 import process from 'node:process'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { printable, printableLines } from '../../../store/support/escape.ts'
@@ -28,6 +29,11 @@ export interface Terminal {
   print(text: string): Promise<void>
   /** Writes bytes as they are to standard output. */
   printBytes(bytes: Uint8Array): Promise<void>
+  /**
+   * Call before a secret or users' data are printed. If standard output is a file that every user
+   * of the machine may read, as `>` makes it, only its owner may from then on.
+   */
+  makeOutputPrivate(): void
   /** Writes lines of text, made printable, to standard error. */
   note(text: string): void
   /**
@@ -85,11 +91,30 @@ export function processTerminal(): Terminal {
     interrupted,
     print: text => write(printableLines(text) + '\n'),
     printBytes: write,
+    makeOutputPrivate: () => {
+      if (!madePrivate(process.stdout.fd))
+        drawing.above('warning: Other users of this machine may read the file of this output.\n')
+    },
     note: text => drawing.above(printableLines(text) + '\n'),
     redraw: line => drawing.redraw(printable(line)),
     tellParent: message => {
       if (process.connected) process.send?.(message, undefined, {}, () => {})
     }
+  }
+}
+
+/**
+ * Returns false if the file stays open to all, as when another user owns it. A mode such as 640 is
+ * somebody's choice, and stays. Windows has no such modes.
+ */
+function madePrivate(descriptor: number): boolean {
+  if (process.platform === 'win32') return true
+  try {
+    const stats = fstatSync(descriptor)
+    if (stats.isFile() && (stats.mode & 0o004) !== 0) fchmodSync(descriptor, 0o600)
+    return true
+  } catch {
+    return false
   }
 }
 
