@@ -141,13 +141,13 @@ const configFlags: Flags = {
     value: 'WEIGHT',
     min: 0,
     max: weightMax,
-    help: 'Share of the ring relative to other peers. A start that changes the weight or the zone warns, and names the former values, which undo the change. Default: 4.'
+    help: 'Share of the ring relative to other peers. A start that changes the weight or the zone warns, and names the former values, which undo the change. Default: that of the last run, or 4.'
   },
   zone: {
     kind: 'text',
     isName: true,
     value: 'NAME',
-    help: 'Failure zone; the owners of a key are in different zones while there are enough.'
+    help: 'Failure zone; the owners of a key are in different zones while there are enough. Default: that of the last run.'
   },
   'keys-max': {
     kind: 'integer',

@@ -148,7 +148,8 @@ export interface PeerOptions {
    * Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no
    * quorum. It cannot write while it is alone, unless it is a client with a ticket. A peer that is
    * not durable, and names no weight, becomes an owner only beside fewer than `replicas` servers.
-   * @default 4 under Node.js, 1 in a browser, in a script and with storage 'memory'
+   * @default that of a server's last run; else 4 under Node.js, 1 in a browser, in a script and with
+   * storage 'memory'
    */
   readonly weight?: number | undefined
   /**
@@ -164,7 +165,7 @@ export interface PeerOptions {
   /**
    * The failure domain: a rack, a data centre. Owners of a partition are in different zones while
    * there are enough, and in every zone where N is enough for that.
-   * @default none
+   * @default that of a server's last run, or else none
    */
   readonly zone?: string | undefined
   /**

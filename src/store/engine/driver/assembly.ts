@@ -170,8 +170,7 @@ function withLastPlacement(
   const { weight, zone, former } = last
   if (weight !== own.weight || zone !== own.zone)
     logger.warn(
-      `this server had ${placementText(last)}, and starts with ${placementText(own)}, so data ` +
-        'will move; if --weight or --zone was forgotten, start it again with the former values'
+      `this server had ${placementText(last)}, and starts with ${placementText(own)}, so data will move`
     )
   return { own: { ...own, weight, zone, former }, placement: own }
 }

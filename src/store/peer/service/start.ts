@@ -35,6 +35,7 @@ import { LocalView } from '../../sync/local/local-view.ts'
 import { Outbox } from '../../sync/outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, type CheckedPeerOptions } from '../../engine/input/options.ts'
+import { withKeptPlacement } from '../../engine/input/kept-placement.ts'
 import { namesItsKind, withScriptDefaults } from '../../engine/input/script-options.ts'
 import { addressCheck, sortAddresses } from '../../engine/input/usable-addresses.ts'
 import { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
@@ -143,6 +144,7 @@ async function startLifecycle(
     ticketSources,
     isTakeover,
     namesItsKind: namesItsKind(options as PeerOptions),
+    namesWeight: (options as PeerOptions).weight !== undefined,
     isFrozen: startsFrozen in (options as object),
     advanced
   }
@@ -281,6 +283,7 @@ interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly ticketSources: TicketSources
   readonly isTakeover: boolean
   readonly namesItsKind: boolean
+  readonly namesWeight: boolean
   readonly isFrozen: boolean
   readonly advanced: StartContext['advanced']
   /** Only for the first run. */
@@ -594,7 +597,10 @@ function sealOfRun(
   return former.length === 0 ? seal : { ...seal, others: [...(seal.others ?? []), ...former] }
 }
 
-/** A client's ticket overrides the options, and a script has defaults of its own. */
+/**
+ * A client's ticket overrides the options. A script has defaults of its own, and a server has those
+ * of its last run.
+ */
 function optionsOfKind(
   given: CheckedPeerOptions,
   isClient: boolean,
@@ -603,8 +609,9 @@ function optionsOfKind(
 ): CheckedPeerOptions {
   if (isClient)
     return { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
+  const options = withKeptPlacement(given, last, longLived.namesWeight)
   // A frozen peer is only opened to be copied to a new link, so it has nothing to deliver.
-  return longLived.namesItsKind || longLived.isFrozen ? given : withScriptDefaults(given, last)
+  return longLived.namesItsKind || longLived.isFrozen ? options : withScriptDefaults(options, last)
 }
 
 /**

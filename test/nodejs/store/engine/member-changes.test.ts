@@ -14,24 +14,28 @@ import {
 const statusOf = (peer: Peer, of: Peer): string | undefined =>
   peer.members().find(({ peerId }) => peerId === of.peerId)?.status
 
-test('a server warns if it restarts without its former weight', async () => {
+test('a server keeps its weight and zone until a start names others, which warns', async () => {
   const first = await startPeer({ partitions: 64, storage: await temporaryFolder() })
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
   const options = {
     partitions: 64,
     storage: await temporaryFolder(),
     join: [addressOf(first)],
+    weight: undefined,
     logger
   }
-  const second = await startPeer({ ...options, weight: 8 })
+  const moves = (): readonly string[] =>
+    logger.warn.mock.calls.map(([text]) => String(text)).filter(text => text.includes('will move'))
+  const second = await startPeer({ ...options, weight: 8, zone: 'a' })
   await until(first, () => statusOf(first, second) === 'up')
   await second.stop()
-  await (await startPeer({ ...options, weight: 8 })).stop()
-  await startPeer(options)
-  expect(
-    logger.warn.mock.calls.map(([text]) => String(text)).filter(text => text.includes('--weight'))
-  ).toEqual([
-    expect.stringContaining('had weight 8 and no zone, and starts with weight 4 and no zone')
+  const forgetful = await startPeer(options)
+  expect(forgetful.members().find(({ self }) => self)).toMatchObject({ weight: 8, zone: 'a' })
+  expect(moves()).toEqual([])
+  await forgetful.stop()
+  await startPeer({ ...options, weight: 4 })
+  expect(moves()).toEqual([
+    expect.stringContaining('had weight 8 and zone "a", and starts with weight 4 and zone "a"')
   ])
 })
 
