@@ -4,6 +4,7 @@
  * this machine. This file calls that peer a *client*, although it is admitted as a member.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import { defaultQuorum } from '../../dynamo/core/ring/full-replication.ts'
 import { asContext, createPeer } from '../../entry/nodejs.ts'
 import type { GetOptions, GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
@@ -33,8 +34,7 @@ export async function clientPeer(
   cluster: ClusterOptions
 ): Promise<Access> {
   const peer = await joinedPeer(invocation, terminal, cluster)
-  const writeQuorum = cluster.replicas === 'all' ? 1 : Math.min(2, cluster.replicas ?? 2)
-  return peerAccess(peer, writeQuorum)
+  return peerAccess(peer, defaultQuorum(peer.ring()))
 }
 
 /**

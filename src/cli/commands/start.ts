@@ -161,14 +161,14 @@ const configFlags: Flags = {
     value: 'R',
     min: 1,
     max: replicasMax,
-    help: 'Replies that a get waits for by default. Default: 2.'
+    help: 'Replies that a get waits for by default. Default: a majority of --replicas, so 2 of 3.'
   },
   w: {
     kind: 'integer',
     value: 'W',
     min: 1,
     max: replicasMax,
-    help: 'Durable acknowledgements that a put waits for by default. Default: 2.'
+    help: 'Durable acknowledgements that a put waits for by default. Default: a majority of --replicas, so 2 of 3.'
   }
 }
 

@@ -37,6 +37,8 @@ export interface PeerProfile {
   readonly zone?: string
   /** Its credentials for the cluster. @default an open cluster */
   readonly entry?: Pick<PeerOptions, 'secret' | 'authority' | 'ticket'>
+  /** Its default R and W. @default a majority of N */
+  readonly quorums?: Pick<PeerOptions, 'r' | 'w'>
   /** False if other peers do not join the cluster through it, as with a browser. @default true */
   readonly isEntrance?: boolean
   /** True for a browser. It starts no peer by itself: one of its tabs does. @default false */

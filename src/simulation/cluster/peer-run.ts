@@ -148,6 +148,7 @@ export class PeerRun {
       ...configuration,
       replicas: replicasOption(configuration.replicas),
       ...profile.entry,
+      ...profile.quorums,
       ...profile.mailboxes?.options,
       storage: this.#storage(),
       join: this.#host.entrances(),

@@ -122,13 +122,13 @@ export interface PeerOptions {
   readonly replicas?: number | 'all' | undefined
   /**
    * Replies that a `get` waits for (R). With fewer, it returns this peer's local copy and says so.
-   * @default 2, or N where N is less; 1 with `replicas: 'all'`
+   * @default a majority of N, so 2 of 3; 1 with `replicas: 'all'`
    */
   readonly r?: number | undefined
   /**
    * Durable acknowledgements that a `put` waits for (W). With fewer, the `put` fails. The exception
    * is a peer whose option `durable` is false, such as a user's device, which can write offline.
-   * @default 2, or N where N is less; 1 with `replicas: 'all'`
+   * @default a majority of N, so 2 of 3; 1 with `replicas: 'all'`
    */
   readonly w?: number | undefined
   /**

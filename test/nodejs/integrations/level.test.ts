@@ -97,7 +97,11 @@ test('writes of one key keep their order without being awaited, and close waits 
 })
 
 test('of concurrent writes every peer shows the last, a delete too, and the others stay as siblings', async () => {
-  const { at, split, heal } = await simulated({ peers: 4, replicas: 4 })
+  const { at, split, heal } = await simulated({
+    peers: 4,
+    replicas: 4,
+    profile: () => ({ quorums: { r: 2, w: 2 } })
+  })
   await at(0, db => db.batch(puts(['a', 'b'])))
   await split(2)
   await at(0, db => db.batch(puts(['a', 'b'], 'earlier')))

@@ -22,3 +22,11 @@ export function isFullyReplicated({ replicas }: { readonly replicas: number }): 
 export function replicasOption(replicas: number): number | 'all' {
   return replicas === replicasOfAll ? 'all' : replicas
 }
+
+/**
+ * R and W of a peer that names none: a majority of N, so that each read overlaps each write. It
+ * depends on N alone, on which all peers agree. A full replica reads and writes by itself.
+ */
+export function defaultQuorum(ring: { readonly replicas: number }): number {
+  return isFullyReplicated(ring) ? 1 : Math.floor(ring.replicas / 2) + 1
+}

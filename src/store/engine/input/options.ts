@@ -41,7 +41,11 @@ import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
 import type { SupersededWrite } from '../../../dynamo/core/versions/record.ts'
 import { inviteClusterOf } from '../../../dynamo/core/members/invite-cluster.ts'
-import { isFullyReplicated, replicasOfAll } from '../../../dynamo/core/ring/full-replication.ts'
+import {
+  defaultQuorum,
+  isFullyReplicated,
+  replicasOfAll
+} from '../../../dynamo/core/ring/full-replication.ts'
 import { omitsExpiry, type Omission } from '../../support/named-expiry.ts'
 
 /** {@link PeerOptions} with every default filled in. */
@@ -171,7 +175,7 @@ export function checkPeerOptions(
   const replicas =
     reader.get('replicas') === 'all' ? replicasOfAll : reader.integer('replicas', 3, 1, replicasMax)
   const isFull = isFullyReplicated({ replicas })
-  const quorum = isFull ? 1 : Math.min(2, replicas)
+  const quorum = defaultQuorum({ replicas })
   const settleMs = reader.integer('settleMs', defaults.settleMs ?? 0, 0, Number.MAX_SAFE_INTEGER)
   const secrets = secretsOption(reader)
   const isReadOnly = isReadOnlySecret(secrets[0])

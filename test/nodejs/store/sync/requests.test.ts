@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
+import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
 import { asContext } from '../../../../src/store/api/keys.ts'
 import type { Logger } from '../../../../src/dynamo/ports/logger.ts'
 import { bytes, errorOf, keyTexts, startCluster, startPeer, until } from '../../../setup/peers.ts'
@@ -281,6 +282,21 @@ describe('aborting', () => {
     reading.abort()
     expect(await read).toMatchObject({ code: 'ERR_ABORTED', outcome: 'none' })
   })
+})
+
+test.each([
+  [1, 1],
+  [2, 2],
+  [3, 2],
+  [4, 3],
+  [5, 3]
+])('with %i replicas, R and W are %i, and overlap', async (replicas, quorum) => {
+  const warn = vi.fn<Logger['warn']>()
+  const peer = await startPeer({ replicas, logger: { debug: () => {}, info: () => {}, warn } })
+  await peer.put('k', null, 'v')
+  expect((await peer.get('k')).texts).toEqual(['v'])
+  expect(runOf(peer).options).toMatchObject({ r: quorum, w: quorum })
+  expect(warn.mock.calls.join()).not.toContain('may miss the latest write')
 })
 
 describe('quorums that do not overlap', () => {

@@ -269,20 +269,23 @@ test('the reads of decide ask a majority, unless they name a quorum', async () =
   const stage = new Stage({ partitions: 8, replicas: 5 })
   await stage.addServers(5)
   const quorums: number[] = []
-  stage.addBackEnd(process => {
-    const note = async (options?: { r?: number; timeoutMs?: number }) =>
-      void quorums.push((await process.peer.get('soup', options)).r)
-    return stage.serve(process, {
-      publish: defineAction({
-        input: z.null(),
-        async decide() {
-          for (const options of [undefined, { timeoutMs: 5000 }, { r: 1 }]) await note(options)
-          return null
-        },
-        apply: () => note()
+  stage.addBackEnd(
+    process => {
+      const note = async (options?: { r?: number; timeoutMs?: number }) =>
+        void quorums.push((await process.peer.get('soup', options)).r)
+      return stage.serve(process, {
+        publish: defineAction({
+          input: z.null(),
+          async decide() {
+            for (const options of [undefined, { timeoutMs: 5000 }, { r: 1 }]) await note(options)
+            return null
+          },
+          apply: () => note()
+        })
       })
-    })
-  })
+    },
+    { weight: 0, isEntrance: false, quorums: { r: 2 } }
+  )
   let page: Actions | undefined
   const device = stage.addDevice('ada', [], (_process, actions) => (page = actions))
   await stage.cluster.run(5000)
