@@ -66,7 +66,8 @@ export interface DataTypeCollectionOptions<Value> {
    * A synchronous Standard Schema (zod, valibot, arktype). A write is refused if it adds a
    * violation of the schema to its entry. An entry that violates the schema already is read with
    * its `issues`. A collection with a codec takes this option too. There, an entry of the wrong
-   * type is unreadable.
+   * type is unreadable. The schema only checks: a value is stored as it is given, without `trim()`
+   * and other transforms.
    * @default none
    */
   readonly schema?: StandardSchemaV1 | undefined
