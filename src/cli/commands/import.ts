@@ -37,7 +37,7 @@ export const importCommand: Command = {
     'All of the file is checked before anything is written, and up to ten bad records are named with their lines. The command asks before it changes an entry that exists or runs a hook, and deletes none. After a crash, run it again: nothing counts twice.',
     'With a flag that selects data, the records of other data are left out. The list of a team that does not exist is refused, unless you add --any-team.',
     'An id may occur only once in a file. With --new-ids, importing the same file again adds nothing, but a row that you have edited or moved becomes a new entry.',
-    'A column goes into the field of its name, where "Due date", due_date and dueDate are the same. A field that a row leaves out keeps its value.',
+    'A column goes into the field of its name, where "Due date", due_date and dueDate are the same. A field that a row leaves out keeps its value. In a new entry it gets its default, but a missing number() is refused.',
     'Each value gets the type of its field. An empty cell gives the default, except in a field of number(). There it is refused, and so is a null in a field that cannot be null.',
     'A number or a date that can be read in two ways, like 1.250 or 01/02/2027, is refused, unless another cell of its column or a flag tells which. A number like 4.00638E+12, whose last digits Excel has lost, is refused unless you pass --round. Format such a column as text when you open the file in Excel.',
     "A column has dates if the schema demands them, or with --type COLUMN=date. A text field then gets 2027-02-01 or 2027-02-01T09:30:00.000Z, and a number field gets milliseconds since 1970. A time without an offset needs --time-zone, and a day begins in that zone or else in UTC. A year of two digits and a spreadsheet's day number are refused.",
@@ -102,6 +102,7 @@ export const importCommand: Command = {
         checkAndWrite(invocation, {
           ...importing,
           checked,
+          fillsDefaults: choices.fillsDefaults,
           hooked: new HookedWrites(),
           file: new ImportFile({ path, name, rules, choices, signal })
         })

@@ -66,7 +66,7 @@ export const importFlags: Flags = {
   },
   'fill-defaults': {
     kind: 'switch',
-    help: "Store the field's default for a null, and for an empty cell in a field of number()."
+    help: "Store the field's default for a null, and for a number() whose cell is empty or that a new entry lacks."
   },
   decimal: { kind: 'text', value: 'MARK', help: 'point or comma, for a number like 1.234.' },
   dates: {

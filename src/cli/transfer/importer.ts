@@ -40,6 +40,8 @@ export interface ImportContext {
   /** The file as the operator has named it. */
   readonly name: string
   readonly formats: KeyFormats
+  /** True if a number that a new entry lacks gets its default, as with --fill-defaults. */
+  readonly fillsDefaults: boolean
   /** Checks that the team of each list exists. It is absent without a model, or with --any-team. */
   readonly teams: KnownTeams | undefined
   /** Tells which keys belonged to users whose data was erased, and must not come back. */
@@ -224,7 +226,7 @@ async function pipelined<Batch>(
  * updates the counts and the examples of the pass.
  */
 async function writesOfBatch(
-  { access, options, formats, erased, checked }: ImportContext,
+  { access, options, formats, erased, checked, fillsDefaults }: ImportContext,
   batch: readonly LocatedRecord[],
   { counts, examples }: Pass,
   problems: BadRecords
@@ -243,7 +245,7 @@ async function writesOfBatch(
       continue
     }
     const format = formats.of(record.key)
-    const writes = problems.attempt(place, () => writesOf(record, now, format))
+    const writes = problems.attempt(place, () => writesOf(record, now, format, fillsDefaults))
     if (writes === undefined) continue
     if (writes.length === 0) counts.unchanged++
     else if (isNew) counts.added++

@@ -13,14 +13,16 @@ import type { Current } from '../data/entries/current-items.ts'
 import { siblingOf } from '../../store/api/unstored-sibling.ts'
 import { valuesOf, type EntryFormat } from '../data/entries/entry-format.ts'
 import { kindCorruptedBy } from '../data/entries/overwrite-guard.ts'
-import { bad } from './faults.ts'
+import { bad, listed } from './faults.ts'
 import { unknownList, type ImportedRecord } from './records.ts'
+import { missingNumbers } from './values/missing-numbers.ts'
 
 /** Returns no write if the key has that value already. Throws what is wrong with the record. */
 export function writesOf(
   record: ImportedRecord,
   { key, siblings, context }: Current,
-  format: EntryFormat | undefined
+  format: EntryFormat | undefined,
+  fillsDefaults: boolean
 ): readonly KeyWrite[] {
   const stored = valuesOf(siblings)
   // A record that names no expiry keeps that of the stored value. `keptExpiryMs` gives 0 if the
@@ -44,7 +46,13 @@ export function writesOf(
   // not check it against the schema. `losers` are the values of the entry's exported conflicts,
   // which are added after the edit.
   const editor = record.hasIssues === true ? format.unchecked() : format
-  const edited = editor.edit(siblings, format.completed(record.entry, value))
+  const completed = format.completed(record.entry, value)
+  const edited = editor.edit(siblings, completed)
+  const missing = fillsDefaults ? [] : missingNumbers(format.type, record.entry, completed, value)
+  if (missing.length > 0)
+    throw bad(
+      `it has no number for ${listed(missing)}; add that, or store the default with --fill-defaults`
+    )
   // `edit` and `withConflicts` each return `undefined` if they have nothing to change.
   const bytes =
     format.withConflicts(edited ? [siblingOf(edited)] : siblings, record.losers ?? []) ?? edited

@@ -34,7 +34,7 @@ async function firm() {
   const team = collectionsOf(mesh.peer, model).team('firm')
   let count = 0
   /** The entries that a file gives in a list of its own, or why it is refused. */
-  const imported = async (stdin: string | Buffer, flags = ''): Promise<unknown> => {
+  const strictly = async (stdin: string | Buffer, flags = ''): Promise<unknown> => {
     const jobs = team.jobs.in(String(++count))
     const { code, stderr } = await tools.run(
       ['import', '-', '--list', jobs.list, ...flags.split(' ').filter(Boolean)],
@@ -44,7 +44,10 @@ async function firm() {
     expect([code, await jobs.keys()], stderr).toEqual([64, []])
     return stderr
   }
-  return { ...tools, data, peer: mesh.peer, team, imported }
+  /** The same for a file that need not have all numbers of a job. */
+  const imported = (stdin: string | Buffer, flags = ''): Promise<unknown> =>
+    strictly(stdin, `${flags} --fill-defaults`)
+  return { ...tools, data, peer: mesh.peer, team, imported, strictly }
 }
 
 test('a table comes in as people save it', async () => {
@@ -61,7 +64,7 @@ test('a table comes in as people save it', async () => {
     german.replaceAll(';', '\t'),
     'id, title, price, done\ra, "Müller, ""5 €""\r\nBad", "1,234.5", yes\r007, "b ", , 0'
   ])
-    expect(await imported(form, '--fill-defaults')).toMatchObject({
+    expect(await imported(form)).toMatchObject({
       a: { title: 'Müller, "5 €"\r\nBad', price: 1234.5, done: true },
       '007': { title: 'b ', price: 0, done: false }
     })
@@ -205,8 +208,11 @@ test('flags choose the id, and rename or skip columns', async () => {
   })
   expect(await imported(stdin, '--id nr --rename Waht=title --skip-unknown')).toContain('"Waht"')
   const again = async (): Promise<string> =>
-    (await run(['import', '-', '--list', 'jobs:firm', '--new-ids'], { stdin: 'title\nTap\nTap' }))
-      .text
+    (
+      await run(['import', '-', '--list', 'jobs:firm', '--new-ids'], {
+        stdin: 'title,price,madeMs\nTap,1,1\nTap,1,1'
+      })
+    ).text
   expect([await again(), await again()]).toEqual([
     '2 added, 0 changed, 0 unchanged\n',
     '0 added, 0 changed, 2 unchanged\n'
@@ -223,7 +229,7 @@ test('the exports of MongoDB, Supabase, Firestore and Convex come in', async () 
     ],
     [
       `[{"id":${id},"title":null,"unit":null,"visits":null,"done":"","price":"1.1250","made_ms":"2027-01-15T08:00:00.123456+00:00"}]`,
-      '--fill-defaults'
+      ''
     ],
     [
       `id,price,made_ms,tags,done\n${id},1.125,2027-01-15 09:00:00.123456+01,{},f`,
@@ -261,16 +267,24 @@ test('a team that does not exist is refused, however it is named', async () => {
   const { run, peer } = await firm()
   const said = async (stdin: string, ...flags: string[]): Promise<string> =>
     (await run(['import', '-', ...flags], { stdin })).stderr
-  expect(await said('id\na', '--list', 'jobs:frim')).toContain('No team has the id frim')
-  expect(await said('id\na', '--team', 'frim', '--collection', 'jobs')).toContain('--any-team')
-  expect(await said('_list,id\njobs:frim:old,a')).toContain('No team has the id frim')
-  expect(await said('{"list":"jobs:frim","id":"a","value":{}}')).toContain(
+  expect(await said('id,price,madeMs\na,1,1', '--list', 'jobs:frim')).toContain(
     'No team has the id frim'
   )
-  expect(await said('id\na', '--list', 'jobs')).toContain('--team ID --collection jobs')
+  expect(await said('id,price,madeMs\na,1,1', '--team', 'frim', '--collection', 'jobs')).toContain(
+    '--any-team'
+  )
+  expect(await said('_list,id,price,madeMs\njobs:frim:old,a,1,1')).toContain(
+    'No team has the id frim'
+  )
+  expect(await said('{"list":"jobs:frim","id":"a","value":{"price":1,"madeMs":1}}')).toContain(
+    'No team has the id frim'
+  )
+  expect(await said('id,price,madeMs\na,1,1', '--list', 'jobs')).toContain(
+    '--team ID --collection jobs'
+  )
   const { jobs } = collectionsOf(peer, model).team('frim')
   expect(await jobs.keys()).toEqual([])
-  await said('id\na', '--list', 'jobs:frim', '--any-team')
+  await said('id,price,madeMs\na,1,1', '--list', 'jobs:frim', '--any-team')
   expect(await jobs.keys()).toEqual(['a'])
 })
 
@@ -303,20 +317,46 @@ test('without defineModel, a missing team is refused too, and an export is JSON 
   expect(JSON.parse(await readFile(join(folder, 'old.csv'), 'utf8'))).toMatchObject({ id: 'a' })
 })
 
-test.each(['{"id":1,"price":null}', 'id,price\n1,NULL', 'id,title,price\n1,a,'])(
-  'a missing number in %j does not become 0 unasked',
-  async file => {
-    const { imported } = await firm()
-    expect(await imported(file)).toContain('--fill-defaults')
-    expect(await imported(file, '--fill-defaults')).toMatchObject({ 1: { price: 0 } })
+test.each([
+  '{"id":1,"price":null,"madeMs":1}',
+  'id,price,madeMs\n1,NULL,1',
+  'id,madeMs,price\n1,1,',
+  'id,madeMs\n1,1',
+  '{"id":1,"madeMs":1}',
+  '{"id":1,"value":{"madeMs":1}}'
+])('a missing number in %j does not become 0 unasked', async file => {
+  const { strictly } = await firm()
+  expect(await strictly(file)).toMatch(/"price".*--fill-defaults/)
+  expect(await strictly(file, '--fill-defaults')).toMatchObject({ 1: { price: 0 } })
+})
+
+test('a row may leave out all but numbers, and also those of a record that exists', async () => {
+  const { data, folder, strictly } = await firm()
+  const job = { title: '', visits: 0, done: false, status: 'open', tags: [], parts: {} }
+  for (const file of ['id,price,madeMs\n1,2,3', 'id,price,madeMs,visits,done,status\n1,2,3,,,'])
+    expect(await strictly(file)).toMatchObject({ 1: job })
+
+  await writeFile(
+    join(folder, 'rooms.mjs'),
+    `import { map, number, record, text } from 'dynamesh'
+    const reading = record({ note: text(), degrees: number() })
+    export const collections = { rooms: { of: record({ last: reading, days: map(reading) }) } }`
+  )
+  const { run } = commands(folder, ['--data', data, '--model', 'rooms.mjs', '--list', 'rooms'])
+  const said = async (row: object): Promise<string> => {
+    const stdin = JSON.stringify({ id: 'hall', ...row })
+    const { text, stderr } = await run(['import', '-', '--yes'], { stdin })
+    return text + stderr
   }
-)
+  expect(await said({})).toContain('no number for "last.degrees"')
+  expect(await said({ last: { degrees: 0 }, days: { mon: { degrees: 9 } } })).toContain('1 added')
+  expect(await said({ days: { mon: { note: 'cold' } } })).toContain('1 changed')
+  expect(await said({ days: { tue: { note: 'warm' } } })).toContain('"days.tue.degrees"')
+})
 
 test('a null in an export stays, where that of a plain row may give the default', async () => {
   const { imported } = await firm()
-  expect(
-    await imported('{"id":1,"value":{"unit":null}}\n{"id":2,"unit":null}', '--fill-defaults')
-  ).toMatchObject({
+  expect(await imported('{"id":1,"value":{"unit":null}}\n{"id":2,"unit":null}')).toMatchObject({
     1: { unit: null },
     2: { unit: 'h' }
   })

@@ -62,7 +62,7 @@ test('an entry that a user adds after the check is edited, and its counter is no
     await expensesOf(peer).put('b', { ...paint, likes: 2 })
     yield* this.batches()
   })
-  const stdin = '{"id":"a","likes":3}\n{"id":"b","likes":3}'
+  const stdin = '{"id":"a","euros":1,"likes":3}\n{"id":"b","euros":80,"likes":3}'
   expect((await run(intoExpenses, { stdin })).text).toContain('1 added, 1 changed, 0 unchanged')
   expect(await contentsOf(expensesOf(peer))).toMatchObject({
     a: { likes: 3 },
@@ -72,7 +72,7 @@ test('an entry that a user adds after the check is edited, and its counter is no
 
 test('a file is imported without a temporary folder too', async () => {
   const { peer, folder, ok } = await book()
-  await writeFile(join(folder, 'in.jsonl'), '{"id":"a","likes":3}')
+  await writeFile(join(folder, 'in.jsonl'), '{"id":"a","euros":1,"likes":3}')
   vi.stubEnv('TMPDIR', join(folder, 'missing'))
   onTestFinished(() => void vi.unstubAllEnvs())
   await ok('import', 'in.jsonl', '--list', 'expenses', ...withModel)
@@ -100,7 +100,7 @@ test('an export decrypts only with the model, and asks before it replaces a file
 })
 
 const rows = [
-  { id: 'a', title: 'Ä "}] \\', tags: ['y', 'x'] },
+  { id: 'a', euros: 0, title: 'Ä "}] \\', tags: ['y', 'x'] },
   { id: 7, euros: 1.5 }
 ]
 const lines = rows.map(row => JSON.stringify(row))
@@ -146,7 +146,7 @@ test('JSON in UTF-16 is refused, until --encoding names it', async () => {
 test('an expiry is a time with its zone, and an empty file gets a warning', async () => {
   const { run } = await book()
   const said = async (expiresAt: string): Promise<string> => {
-    const stdin = JSON.stringify({ list: 'expenses', id: 'a', value: {}, expiresAt })
+    const stdin = JSON.stringify({ list: 'expenses', id: 'a', value: { euros: 1 }, expiresAt })
     const { text, stderr } = await run(['import', '-', '--dry-run', ...withModel], { stdin })
     return text + stderr
   }
@@ -172,7 +172,7 @@ test('records and their lines are the same wherever a read ends', async () => {
 
 test('a bad record is named with its line and field, before anything is written', async () => {
   const { peer, run } = await book()
-  const good = Array.from({ length: 300 }, (_, id) => `{"id":${id}}\r\n`).join('')
+  const good = Array.from({ length: 300 }, (_, id) => `{"id":${id},"euros":1}\r\n`).join('')
   for (const [ending, message] of [
     ['{"id":"x","euros":[1]}', 'line 301: The field euros does not fit'],
     ['\n\n{"id":"x","euro":1}', /line 303: .*"euro"/],
@@ -186,7 +186,7 @@ test('a bad record is named with its line and field, before anything is written'
       '{"id":"x","euros":1234567890123456789}',
       'the field euros has a number that JavaScript would round'
     ],
-    ['{"id":"5"}', 'line 301: the id of ["expenses","5"] is in line 6 already'],
+    ['{"id":"5","euros":1}', 'line 301: the id of ["expenses","5"] is in line 6 already'],
     ['id,title', 'line 301: this is no JSON record'],
     ['[{\n  "id": "x",\n  "paid": []\n}]', 'line 303, column 3: The field paid'],
     ['[{\n  "id": "x",\n  "paid": 2\n}]', 'line 303, column 3: "2" in the column "paid"'],
@@ -207,7 +207,7 @@ test('a bad record is named with its line and field, before anything is written'
 test('an import asks before it changes an entry, and wrecks none', async () => {
   const { peer, folder, run, answering } = await book()
   await expensesOf(peer).put('paint', paint)
-  await writeFile(join(folder, 'rows'), '{"id":"paint","euros":8}\n{"id":"new"}')
+  await writeFile(join(folder, 'rows'), '{"id":"paint","euros":8}\n{"id":"new","euros":1}')
   const words = ['import', 'rows', '--list', 'expenses']
   expect((await run(words)).stderr).toContain('--model FILE')
   expect((await run([...words, ...withModel])).stderr).toMatch(/euros: 80 -> 8.*add --yes/s)
@@ -223,7 +223,9 @@ test('an import asks before it changes an entry, and wrecks none', async () => {
 
 test('an import that is stopped halfway is finished by the next, and no count doubles', async () => {
   const { peer, run } = await book()
-  const stdin = Array.from({ length: 1100 }, (_, id) => `{"id":${id},"likes":2}\n`).join('')
+  const stdin = Array.from({ length: 1100 }, (_, id) => `{"id":${id},"euros":1,"likes":2}\n`).join(
+    ''
+  )
   const stop = new AbortController()
   peer.addEventListener('key:changed', () => stop.abort('SIGINT'), { once: true })
   expect(await run(intoExpenses, { stdin, interrupted: stop.signal })).toMatchObject({
