@@ -15,12 +15,12 @@ import { intactRows } from '../../engine/disk/intact-rows.ts'
 import type { Run } from '../../engine/driver/run.ts'
 
 /**
- * Throws if this device knows that its group has data which it lacks. A frozen device is exempt,
- * since it exports only to move its own data to a new link.
+ * Throws if this device lacks data of its group, or still waits to learn that. A frozen device is
+ * exempt, since it exports only to move its own data to a new link.
  */
 export function mustNotAwaitData({ options, protocol, isFrozen }: Run): void {
-  const { firstSync } = protocol.syncProgress
-  const mayBeFounder = firstSync === 'none' && !options.invited
+  const { firstSync, isNewcomer = false } = protocol.syncProgress
+  const mayBeFounder = firstSync === 'none' && !options.invited && !isNewcomer
   if (!isFullyReplicated(options) || firstSync === 'complete' || mayBeFounder || isFrozen) return
   throw new StoreError(
     'ERR_BACKUP_INCOMPLETE',
@@ -30,7 +30,8 @@ export function mustNotAwaitData({ options, protocol, isFrozen }: Run): void {
 
 export async function isBackupWhole(run: Run): Promise<boolean> {
   const { options, protocol, isFrozen } = run
-  const { firstSync } = protocol.syncProgress
+  const { firstSync, isNewcomer = false } = protocol.syncProgress
+  if (isNewcomer) return false
   if (!isFullyReplicated(options) || firstSync === 'complete') return true
   // The founder of a group has all of its data. But she has nobody to sync with, so her first sync
   // stays `'none'`, unless the app has passed `founder: true`.

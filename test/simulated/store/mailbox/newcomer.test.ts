@@ -4,6 +4,7 @@ import { Doc } from 'yjs'
 import type { Peer } from '../../../../src/entry/public.ts'
 import { DocSync } from '../../../../src/integrations/yjs/doc-sync.ts'
 import { realEnvironment } from '../../../../src/integrations/yjs/environment.ts'
+import { collected } from '../../../setup/collected.ts'
 import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add, items, state } from './calls.ts'
 
@@ -41,6 +42,15 @@ test('a newcomer can put, and knows nothing else until her first sync, also afte
   expect(await group.visit([ada], read('name'))).toBe('Wedding')
   relay.isAway = true
   expect(await group.visit([ben], read('cake'))).toBe('absent')
+})
+
+test('a newcomer by a link without a founder gets no backup before her first sync', async () => {
+  const { group, relay, ben } = await inTunnel()
+  const backUp = (peer: Peer) => collected(peer.export()).then(() => 'done', codeOf)
+  expect(await group.visit([ben], backUp)).toBe('ERR_BACKUP_INCOMPLETE')
+  relay.isAway = false
+  await group.visit([ben], fillName)
+  expect(await group.visit([ben], backUp)).toBe('done')
 })
 
 test('her open page calls nothing absent or caught up, and goes on when the data arrives', async () => {
@@ -92,7 +102,7 @@ test('only the import of a whole backup counts as a first sync', async () => {
   const { group, ada, ben, cy } = await inTunnel()
   const backUp = async (peer: Peer) => {
     const chunks: Uint8Array[] = []
-    for await (const chunk of peer.export()) chunks.push(chunk)
+    for await (const chunk of peer.export({ allowIncomplete: true })) chunks.push(chunk)
     return Buffer.concat(chunks)
   }
   await group.visit([cy], add(['rings']))
