@@ -37,7 +37,7 @@ export const restoreCommand: Command = {
     'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago. For a group of browsers, choose --stale merge, which keeps the deletes that its members remember.',
     "A back end that found an action before its answer would run the action again. So the restore of a server's backup that has actions pauses all back ends, until 15 seconds after its end. In a ring with more servers than replicas, they wait for `dynamesh actions resume`, since further files may follow. If the restore fails, they wait until one succeeds. The export of a device pauses nobody: its actions are imported last, and not at all if the file is damaged.",
     'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age, and actions wait for 15 seconds more. Its key needs the DYNAMESH_BACKUP_SECRET of the backup.',
-    'For the backup of an app, --check exits with 65 if it lacks something that --without does not name.',
+    'If the backup of an app lacks something that --without does not name, its check and its restore exit with 65. The restore has then unpacked all else.',
     "If other servers have an app's data, start the restored app with DYNAMESH_JOIN, so that an old archive brings back nothing that was deleted since. The app is then a new member, so evict the old one.",
     'With --at in place of FILE, it reads the last restore point before that time from the continuous backup of all servers, and says which point it got. The later restore points stay in the backup. There is none for a time in which the app ran without the backup, so the command then warns, and takes the last one before.',
     '--check without a FILE reads the latest restore point with all files, also while the app runs. If it finds damage, the running app sends a new snapshot.',
@@ -192,7 +192,7 @@ async function restoreApp({ file, invocation, terminal, accepted }: Restoring): 
     await terminal.print(appSummaryText(isCheck ? 'intact' : 'restored', file, summary))
     if (!isCheck) terminal.note(nextStepsText(folder, summary))
   }
-  if (isCheck) mustLackNothing('The backup is intact', summary.lacks, accepted)
+  mustLackNothing(`The backup is ${isCheck ? 'intact' : 'restored'}`, summary.lacks, accepted)
   return exitCode.ok
 }
 

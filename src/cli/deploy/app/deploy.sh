@@ -1,4 +1,5 @@
 # bash deploy.sh [BACKUP]: installs the app in this folder, restores BACKUP, and starts the app.
+# Further arguments go to the restore, as in: bash deploy.sh app.tar.gz --without uploads
 set -e -o pipefail
 . ./machines.sh
 web=${TO:-$web}
@@ -33,7 +34,7 @@ done
 
 if [ -n "$1" ]; then
   ssh root@$web install -o my-app -m 400 /dev/stdin /var/lib/my-app.tar.gz < "$1"
-  app restore /var/lib/my-app.tar.gz
+  app restore /var/lib/my-app.tar.gz ${servers:+--without partitions} "${@:2}"
 fi
 
 ssh root@$web sh -e <<END

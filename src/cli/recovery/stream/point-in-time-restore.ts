@@ -13,7 +13,7 @@ import { printableJson } from '../../../store/support/escape.ts'
 import type { LocalAccess } from '../../access/access.ts'
 import { dataFolder, localAccess } from '../../access/open-access.ts'
 import { mustBeEmpty } from '../app-backup/unpack.ts'
-import { acceptedParts, lackedUploads, mustLackNothing } from '../app-backup/lacks.ts'
+import { acceptedParts, lackedUploads, mustLackNothing, type Lack } from '../app-backup/lacks.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Invocation } from '../../shell/invocation/command.ts'
 import { pairs } from '../../shell/terminal/table.ts'
@@ -33,10 +33,7 @@ export async function restorePointInTime(
         'That moment can be restored only with the gaps above. If a server has just started, check again in a minute.'
       )
     await report('intact', opened, invocation, terminal)
-    // Only the backup of an app has a label.
-    const label = opened.found.files().get(appNames.label)
-    const lacks = label ? lackedUploads(labelIn(await text(label.read()), appNames.label)) : []
-    return mustLackNothing('The backup is intact', lacks, acceptedParts(invocation))
+    return mustLackNothing('The backup is intact', await lacksOf(opened), acceptedParts(invocation))
   }
   const server = await runningServer(invocation, terminal)
   if (server === undefined) return unpack(invocation, terminal)
@@ -112,6 +109,13 @@ async function unpack(invocation: Invocation, terminal: Terminal): Promise<void>
   })
   await report('restored', opened, invocation, terminal)
   if (!invocation.switch('json')) terminal.note(`now start the app on ${folder}`)
+  mustLackNothing('The backup is restored', await lacksOf(opened), acceptedParts(invocation))
+}
+
+async function lacksOf({ found }: OpenRestorePoint): Promise<readonly Lack[]> {
+  // Only the backup of an app has a label.
+  const label = found.files().get(appNames.label)
+  return label ? lackedUploads(labelIn(await text(label.read()), appNames.label)) : []
 }
 
 /** Reads all that a restore would read. */

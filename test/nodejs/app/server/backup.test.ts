@@ -277,7 +277,7 @@ test('the key is saved encrypted, and comes back only with its secret', async ()
   expect(await readdir(again)).toEqual(['app.json', 'server.backup'])
 })
 
-test('without a secret the key is left out, and the backup and its check fail', async () => {
+test('without a secret the key is left out, and the backup, its check and its restore fail', async () => {
   const [{ mesh, data }, folder] = [await backEnd(), await temporaryFolder()]
   const [file, again] = [join(folder, 'file'), join(folder, 'data')]
   await addOne(mesh.peer)
@@ -287,7 +287,10 @@ test('without a secret the key is left out, and the backup and its check fail', 
   expect(await run('restore', file, '--check')).toMatchObject(failure)
   expect((await run('backup', file, '--data', data, '--without', 'key')).code).toBe(0)
 
-  expect((await run('restore', file, '--data', again)).stderr).toContain('made without: key')
+  expect(
+    await run('restore', file, '--data', join(folder, 'other'), '--without', 'key')
+  ).toMatchObject({ code: 0, stderr: expect.stringContaining('made without: key') })
+  expect(await run('restore', file, '--data', again)).toMatchObject(failure)
   await expect(backEnd({ data: again })).rejects.toThrow(/key is missing/)
   expect(await countOf((await backEnd({ data: again, startAnew: true })).mesh.peer)).toBe(1)
 })

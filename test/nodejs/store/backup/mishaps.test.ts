@@ -188,12 +188,15 @@ test('a restored copy that starts without its backup is paused', async () => {
   expect((await mesh.peer.get(pauseKey)).texts).toEqual([pausedBy.rehearsal])
 })
 
-test('a check fails for uploads that are elsewhere, and a stop for a link that leads nowhere', async () => {
-  const { machine } = await inFolder()
+test('a check and a restore fail for uploads that are elsewhere, and a stop for a link that leads nowhere', async () => {
+  const { machine, environment } = await inFolder()
   const { mesh, data } = await machine({ files: { storage: folderStorage(await newFolder()) } })
   const check = ['restore', '--check', '--data', data]
   expect((await runCommand(check)).code).toBe(65)
   expect((await runCommand([...check, '--without', 'uploads'])).code).toBe(0)
+  const restore = async (...flags: string[]) =>
+    runCommand(['restore', '--at', 'now', '--data', await newFolder(), ...flags], { environment })
+  expect([(await restore()).code, (await restore('--without', 'uploads')).code]).toEqual([65, 0])
   await symlink(await newFolder(), join(data, 'scans'))
   await expect(mesh.stop()).rejects.toThrow(/scans leads nowhere/)
 })
