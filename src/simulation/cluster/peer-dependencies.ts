@@ -16,8 +16,8 @@ import type { SimulatedStorage } from './simulated-storage.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /**
- * How many requests a simulated peer may have in flight. It is half of a real peer's limit, so that
- * a run which floods a peer past that limit needs only half as many writes.
+ * How many requests a simulated peer may have in flight. It is far below a real peer's limit, so
+ * that a run which floods a peer past that limit needs few writes.
  */
 export const simulatedInFlightMax = 2048
 

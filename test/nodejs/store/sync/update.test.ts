@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { requestsInFlightMax } from '../../../../src/dynamo/core/limits.ts'
 import { json, type KeyInput, type Peer } from '../../../../src/entry/nodejs.ts'
 import { errorOf, startCluster, startPeer } from '../../../setup/peers.ts'
 
@@ -92,17 +91,9 @@ describe('updates of one key through one peer', () => {
     expect((await first.get('n', { r: 1 })).texts).toEqual(['0'])
   })
 
-  test('are refused at once beyond the limit of the peer, and all accepted ones count', async () => {
-    const peer = await startPeer()
-    const results = await Promise.allSettled(
-      Array.from({ length: requestsInFlightMax + 4 }, () => increment(peer, 'n'))
-    )
-    const refused = results.flatMap(result =>
-      result.status === 'rejected' ? [result.reason as unknown] : []
-    )
-    expect(refused).toHaveLength(4)
-    for (const error of refused)
-      expect(error).toMatchObject({ code: 'ERR_OVERLOADED', outcome: 'none' })
-    expect((await peer.get('n')).texts).toEqual([`${requestsInFlightMax}`])
+  test('wait in a burst of 5,000, and all count', async () => {
+    const peer = await startPeer({ timeoutMs: 600_000 })
+    await Promise.all(Array.from({ length: 5000 }, () => increment(peer, 'n')))
+    expect((await peer.get('n')).texts).toEqual(['5000'])
   })
 })

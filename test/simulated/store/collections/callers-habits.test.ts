@@ -89,6 +89,22 @@ test('updates that wait for one key make room for calls of other keys', async ()
   expect(others.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled'])
 })
 
+test('updates beyond the limit of the peer are refused, and all accepted ones count', async () => {
+  const cluster = await clusterOf(1)
+  const results = await cluster.ask(ada, peer =>
+    Promise.allSettled(
+      Array.from({ length: simulatedInFlightMax + 4 }, () =>
+        peer.update('hot', increment, { timeoutMs: 600_000 })
+      )
+    )
+  )
+  expect(results.filter(({ status }) => status === 'rejected')).toMatchObject(
+    Array.from({ length: 4 }, () => ({ reason: { code: 'ERR_OVERLOADED', outcome: 'none' } }))
+  )
+  const { texts } = await cluster.ask(ada, peer => peer.get('hot'))
+  expect(texts).toEqual([`${simulatedInFlightMax}`])
+})
+
 test('a forced delete comes after the updates that were called before it', async () => {
   const cluster = await clusterOf(3)
   await cluster.put(ada, 'count', '1')
