@@ -49,7 +49,7 @@ class PendingCall implements QueuedCall {
   readonly entry: QueueEntry
   resolve!: (outcome: CallOutcome) => void
   reject!: (error: StoreError) => void
-  /** Removes the listener from the caller's signal. */
+  /** Stops listening to the caller's signal for this call. */
   release: (() => void) | undefined
   hasBegun = false
 
@@ -89,6 +89,7 @@ export class Calls {
   /** How often {@link advanced} has been called. */
   steps = 0
   readonly #pending = new InFlightMap<number, PendingCall>()
+  readonly #callsBySignal = new WeakMap<AbortSignal, Set<number>>()
   readonly #idleWaiters: (() => void)[] = []
   readonly #dependencies: CallsDependencies
   readonly #queue: CallQueue
@@ -179,8 +180,8 @@ export class Calls {
       this.#queue,
       subject,
       waitedMs => {
-        // Say that many queued calls share one signal, and it aborts. The first call's listener
-        // frees its slot, and the queue begins this call before this call's own listener has run.
+        // Say that many queued calls share one signal, and it aborts. The abort of the first call
+        // frees its slot, and the queue begins this call before its own turn to be aborted.
         // Aborting it right here would free the slot for the next such call, and so recurse through
         // the whole queue. So the abort is deferred.
         if (signal?.aborted === true) return queueMicrotask(() => this.#abort(call, signal))
@@ -236,11 +237,27 @@ export class Calls {
     if (this.#idleWaiters.length > 0) this.progressMs = this.#dependencies.clock.monotonicMs()
   }
 
+  /**
+   * Calls with the same signal share one listener. A signal compares each new listener with all that
+   * it has, so a listener for each call of a burst would take quadratic time.
+   */
   #listen(call: number, signal: AbortSignal | undefined): (() => void) | undefined {
     if (signal === undefined) return undefined
-    const onAbort = (): void => this.#abort(call, signal)
-    signal.addEventListener('abort', onAbort, { once: true })
-    return () => signal.removeEventListener('abort', onAbort)
+    const calls = this.#callsBySignal.get(signal) ?? new Set()
+    if (calls.size === 0) {
+      this.#callsBySignal.set(signal, calls)
+      signal.addEventListener('abort', this.#onAbort)
+    }
+    calls.add(call)
+    return () => {
+      calls.delete(call)
+      if (calls.size === 0) signal.removeEventListener('abort', this.#onAbort)
+    }
+  }
+
+  readonly #onAbort = ({ target }: Event): void => {
+    const signal = target as AbortSignal
+    for (const call of this.#callsBySignal.get(signal) ?? []) this.#abort(call, signal)
   }
 
   #abort(call: number, signal: AbortSignal): void {

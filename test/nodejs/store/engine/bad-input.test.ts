@@ -2,6 +2,7 @@
  * Bad inputs that need more than one call: keys, contexts, limits and stopped peers. The ids are
  * those of the catalogue of bad inputs.
  */
+import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import { crc32 } from '../../../../src/dynamo/core/bytes/crc32.ts'
 import {
@@ -183,6 +184,25 @@ describe('limits', () => {
     expect((await peer.get('k')).values).toHaveLength(siblingsMax)
     await peer.put('k', asContext(context), 'merged')
     expect((await peer.get('k')).texts).toEqual(['merged'])
+  })
+
+  test('a burst of puts adds one listener to its signal, which aborts them all', async () => {
+    const [peer, giving] = [await startPeer(), new AbortController()]
+    const { signal } = giving
+    const puts = Array.from({ length: 300 }, (_, id) => peer.put(`k${id}`, null, 'v', { signal }))
+    await puts[0]
+    expect(getEventListeners(signal, 'abort')).toHaveLength(1)
+    giving.abort()
+    const ends = await Promise.all(
+      puts.map(put =>
+        put.then(
+          () => 'ok',
+          (error: unknown) => (error as StoreError).code
+        )
+      )
+    )
+    expect(new Set(ends)).toEqual(new Set(['ok', 'ERR_ABORTED']))
+    expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 
   test(
