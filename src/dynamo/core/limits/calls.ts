@@ -96,7 +96,7 @@ export const walksCachedMax = 2048
  * oldest request that has not begun yet, which fails with `ERR_OVERLOADED`. If all have begun, the
  * new request fails. A small request takes up to 14 kB of memory while it waits.
  */
-export const requestsInFlightMax = 65_536
+export const requestsInFlightMax = 16_384
 /**
  * Bytes of keys and values that this peer's own callers may have in flight; past it the oldest
  * requests that have not begun yet fail with `ERR_OVERLOADED`, until the new write fits. If it
