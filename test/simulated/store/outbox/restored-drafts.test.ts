@@ -15,17 +15,18 @@ const kinds = [
   'a new entry',
   'an entry that the page has written',
   'an entry that was deleted',
-  'an entry that another has changed'
+  'an entry that another has changed',
+  'an entry that only another has'
 ]
 
 test.each(kinds)('a put of %s counts once beside its restored draft', async kind => {
   const cluster = await guardedCluster(1)
   const device = await cluster.client(own('u'))
   const { storage } = cluster.peer(device)
-  if (kind !== 'a new entry')
+  if (kind !== 'a new entry' && kind !== 'an entry that only another has')
     await cluster.ask(device, peer => carts(peer).put('c', { count: 5, goods: { tea: 1 } }))
   if (kind === 'an entry that was deleted') await cluster.ask(ada, peer => carts(peer).delete('c'))
-  if (kind === 'an entry that another has changed')
+  if (kind.includes('another'))
     await cluster.ask(ada, peer => carts(peer).put('c', { count: 7, goods: { jam: 1 } }))
   cluster.network.quality = { ...cluster.network.quality, delayMinMs: 150, delayMaxMs: 150 }
   await cluster.ask(
