@@ -9,7 +9,7 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { set } from '../../store/crdt/data-types.ts'
-import { majorityOf, oneReplica } from '../agree/paxos.ts'
+import { majorityOf } from '../agree/paxos.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { hashOf } from '../model/ids.ts'
 import { checkedRules, type AppRules, type CheckedRules } from '../model/rules.ts'
@@ -31,7 +31,7 @@ export async function mustKeepRolesInUse(
   let dropped: ReadonlyMap<string, string>
   try {
     // A stale copy only costs a needless check.
-    const { value = [] } = await passed.get('roles', { ...oneReplica, timeoutMs })
+    const { value = [] } = await passed.get('roles', { timeoutMs })
     if (value.includes(names)) return
     dropped = await droppedRoles(peer, roles)
     if (dropped.size === 0)

@@ -12,7 +12,7 @@ import { pausedBy, pauseKey } from '../keys/action-keys.ts'
 
 export function sparedInRehearsal(storage: FileStorage, peer: Peer): FileStorage {
   const guarded = (remove: (name: string) => Promise<void> | undefined) => async (name: string) => {
-    const { texts } = await peer.get(pauseKey, { r: 1 })
+    const { texts } = await peer.get(pauseKey)
     if (texts.includes(pausedBy.rehearsal)) throw rehearsalError()
     await remove(name)
   }
