@@ -347,10 +347,11 @@ export interface Peer
    * twice is fine.
    *
    * With `storage: 'memory'`, the writes end with the peer. So it first waits until they are on a
-   * server, or in a group until a member or a mailbox has them. Meanwhile `sync()` shows how far they
-   * are. If some are unsent or refused in the end, the peer stops all the same, and the call rejects
-   * with `ERR_UNSENT_WRITES`. A `process.exit()` before that prints the error, and exits with 1 unless
-   * you name a code. Pass `discard: true` to give the writes up, as at the end of a test.
+   * server, or in a group until a member or a mailbox has them. For that it ends a `cutNetwork`.
+   * Meanwhile `sync()` shows how far they are. If some are unsent or refused in the end, the peer
+   * stops all the same, and the call rejects with `ERR_UNSENT_WRITES`. A `process.exit()` before
+   * that prints the error, and exits with 1 unless you name a code. Pass `discard: true` to give
+   * the writes up, as at the end of a test.
    *
    * A script with a folder (see the option `durable`) waits and rejects in the same way. Its writes
    * stay in the folder, also with `discard`, and its next run sends them.

@@ -79,6 +79,9 @@ export class LastDelivery {
 
   async #end(callersTimeoutMs: number | undefined): Promise<void> {
     const { clock } = this.#peer.run
+    // A test that has cut the network ends by `stop()`, and that delivers like any other.
+    if (this.#peer.isCut && !this.#isCutShort && !this.#peer.isStopped && this.#left() > 0)
+      this.#peer.cutNetwork(false)
     let progressMs = clock.monotonicMs()
     let fewest = Infinity
     for (let left = this.#left(); left > 0 && this.#mayDeliver; left = this.#left()) {

@@ -65,7 +65,7 @@ test('a lone peer has promised nothing, until it is told to join', async () => {
   await expect(joining.stop({ timeoutMs: 0 })).rejects.toMatchObject(unsent)
 })
 
-test('in a group, stop rejects unless another member has the writes', async () => {
+test('in a group, stop ends a cut, and rejects unless another member gets the writes', async () => {
   const group = { replicas: 'all' } as const
   const ada = await script(group)
   const [ben, cleo] = [
@@ -77,10 +77,10 @@ test('in a group, stop rejects unless another member has the writes', async () =
     peer.cutNetwork(true)
     await peer.put(peer.peerId, null, 'tea')
   }
-  await expect(cleo.stop()).rejects.toMatchObject(unsent)
-  ben.cutNetwork(false)
   await ben.stop({ timeoutMs: 50_000 })
   expect((await ada.get(ben.peerId)).texts).toEqual(['tea'])
+  await ada.stop({ discard: true })
+  await expect(cleo.stop({ timeoutMs: 200 })).rejects.toMatchObject(unsent)
 })
 
 test.for([false, true])(
