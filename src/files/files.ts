@@ -16,8 +16,10 @@
  * counts the unsent files, and its sign-out deletes the files.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
+import type { DevicePart } from '../store/api/parts.ts'
 import type { Peer } from '../store/api/peer.ts'
 import { hooksOf } from '../store/extension/hooks.ts'
+import type { UploadQueue } from '../store/extension/policy.ts'
 import { cell, until, type Live } from '../store/support/live.ts'
 import { OptionReader } from '../store/support/option-reader.ts'
 import { pause } from '../store/support/pause.ts'
@@ -47,6 +49,7 @@ import { catalogOf, type Remote } from './remote.ts'
 import { Reconciler } from './reconciler.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
+import { UploadOutcomes } from './upload-outcomes.ts'
 import { problemOf, waitsForOthers, FileQueue, type PathOf } from './file-queue.ts'
 
 export interface Settings extends Pick<FilesOptions, 'storage'> {
@@ -123,6 +126,7 @@ class DeviceFiles implements Files {
   readonly #forgotten = new AbortController()
   readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
   readonly #work = cell(noWork)
+  readonly #outcomes = new UploadOutcomes(() => this.#rows.all())
   /** The peer of which these files are a part. */
   readonly #peer: Peer | undefined
   /**
@@ -193,15 +197,17 @@ class DeviceFiles implements Files {
 
   #becomePartOf(peer: Peer): void {
     const { signal } = this.#closed
-    const remove = peer.addPart({
+    const part: DevicePart & UploadQueue = {
       kind: 'file',
       name: this.#settings.storage,
       work: this.#work,
       sent: ended => this.#untilSent(ended),
       verify: () => this.#refreshUnsent(),
-      erase: isForced => this.#erase(isForced)
-    })
-    signal.addEventListener('abort', remove)
+      erase: isForced => this.#erase(isForced),
+      pendingUploads: this.#outcomes.pendingUploads,
+      refusedUploads: this.#outcomes.refusedUploads
+    }
+    signal.addEventListener('abort', peer.addPart(part))
     peer.addEventListener('ticket:renewed', () => this.#lostGrants?.invalidate(), { signal })
     for (const name of ['ticket:renewed', 'connection:opened'] as const)
       peer.addEventListener(name, this.#onReconnect, { signal })
@@ -405,6 +411,7 @@ class DeviceFiles implements Files {
   /** Updates the list of unsent files and wakes the sender, if a changed row is or was unsent. */
   #rowChanged(before: Row | undefined, after: Row | undefined): void {
     const { path } = (after ?? before) as Row
+    this.#outcomes.rowChanged(before, after)
     if (isDeleting(before) !== isDeleting(after)) this.#deletions.changed(path)
     const isOrWasUnsent = before?.isSent === false || after?.isSent === false
     if (this.#isRefreshDue || !isOrWasUnsent) return

@@ -19,6 +19,7 @@
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import type { UploadQueue } from '../../store/extension/policy.ts'
 import { pause } from '../../store/support/pause.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { teamsActionName } from '../keys/action-keys.ts'
@@ -48,6 +49,17 @@ export class EarlierWork {
   kindsWithWork(): readonly string[] {
     const stored = this.#withWork().filter(({ name }) => name !== undefined)
     return [...new Set(stored.map(({ kind }) => kind))]
+  }
+
+  /**
+   * Returns the first and the last position of the uploads that are under way, if there are any. The
+   * action fails if one of them is refused (`../policy/refused-work.ts`).
+   */
+  pendingUploads(): readonly number[] | undefined {
+    const positions = this.#withWork()
+      .flatMap((part: DevicePart & Partial<UploadQueue>) => part.pendingUploads?.() ?? [])
+      .toSorted((a, b) => a - b)
+    return positions.length > 0 ? [...positions.slice(0, 1), ...positions.slice(-1)] : undefined
   }
 
   /**

@@ -177,7 +177,11 @@ const waitsForEarlierWork = ({ waitsFor }: StoredAction): boolean => waitsFor !=
  */
 const hasWaited = (action: StoredAction): boolean =>
   waitsForEarlierWork(action) && !isBlocked(action)
-const withoutWait = ({ waitsFor: _kinds, ...action }: StoredAction): StoredAction => action
+const withoutWait = ({
+  waitsFor: _kinds,
+  uploads: _uploads,
+  ...action
+}: StoredAction): StoredAction => action
 
 /**
  * If an action waits for earlier work, the write resolves once it is saved on the device. That work

@@ -160,7 +160,11 @@ export class PageActions implements Actions {
     try {
       const kinds = this.#earlierWorkOf(name, waitsForFiles)
       const waitsFor = kinds.length > 0 && { waitsFor: kinds }
-      await this.#inbox.add({ action: { ...action, ...waitsFor }, replaces })
+      const uploads = waitsForFiles && this.#inbox.earlierWork.pendingUploads()
+      await this.#inbox.add({
+        action: { ...action, ...waitsFor, ...(uploads && { uploads }) },
+        replaces
+      })
       return id
     } finally {
       this.#sending.delete(id)

@@ -30,8 +30,13 @@ export interface StoredAction {
    */
   readonly waitsFor?: readonly string[]
   /**
-   * Names a write that was unsent when this action was made, and that the servers have refused since
-   * (`app/policy/refused-work.ts`). A back end refuses the action with `lackReason`.
+   * The first and the last position, in the device's queue of files, of the uploads that this action
+   * waits for. Only the device reads it.
+   */
+  readonly uploads?: readonly number[]
+  /**
+   * Names a write or a file that was unsent when this action was made, and that the servers have
+   * refused since (`app/policy/refused-work.ts`). A back end refuses the action with `lackReason`.
    */
   readonly lacks?: string
   /**
@@ -210,7 +215,7 @@ export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, 
 }
 
 export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
-  const { id, order, name, input, waitsFor, held, retries, lost, lacks } = element
+  const { id, order, name, input, waitsFor, uploads, held, retries, lost, lacks } = element
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
@@ -222,6 +227,9 @@ export function actionOf(element: Readonly<Record<string, unknown>>): StoredActi
     name: shortName,
     input,
     ...(awaitedKinds && { waitsFor: awaitedKinds }),
+    ...(Array.isArray(uploads) && {
+      uploads: uploads.slice(0, 2).filter(each => typeof each === 'number')
+    }),
     ...(typeof lacks === 'string' && { lacks: lacks.slice(0, reasonLengthMax) }),
     ...fromHeld(held),
     ...(retriedIds && { retries: retriedIds }),

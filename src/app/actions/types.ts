@@ -16,7 +16,7 @@ import type { ActionDefinitions } from './definition.ts'
  * - `'input'`: its input does not fit the schema.
  * - `'unknown'`: no back end has an action of that name.
  * - `'failed'`: `decide` kept throwing, or kept crashing back ends. Or the servers have refused a
- *   write that was unsent when the action was made, which the reason names.
+ *   write or a file that was unsent when the action was made, which the reason names.
  * - `'conflict'`: it had claimed something that only one action may have, such as a seat, and
  *   stayed undecided while another action waited for that claim. Or a restore from a backup has
  *   brought back a refused action that the user had tried again. Only one of the two tries may then
@@ -121,12 +121,13 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
    * Sends an action, also offline. `live()` lists it as `waiting` at once. Resolves to its id when
    * it is stored, as a write does. The action waits for the earlier work: the writes, edits of
    * shared text and added files whose calls you had awaited before `send`. It runs once each of
-   * those is on the server, or is refused. With `waitForFiles: false` it waits for no file. Fails
-   * with `ERR_OVERLOADED` while too many actions wait.
+   * those is on the server, and is refused as `'failed'` if one of them is refused. With
+   * `waitForFiles: false` it waits for no file. Fails with `ERR_OVERLOADED` while too many actions
+   * wait.
    *
-   * Refused work holds no action back, so let `decide` check that what it needs is there. An action
-   * whose name the server does not know waits for five minutes, because a newer server may be
-   * starting, and is then refused. The input is not encrypted.
+   * It runs without work that was refused before `send`, so let `decide` check that what it needs is
+   * there. An action whose name the server does not know waits for five minutes, because a newer
+   * server may be starting, and is then refused. The input is not encrypted.
    *
    * @example const id = await actions.send('approve', { id: 'taxi' })
    */

@@ -47,7 +47,12 @@ function dependenciesOf({ value }: KeyValue): readonly Dependency[] {
   let dependencies = parsed.get(value)
   if (dependencies === undefined) {
     const named = new Set(elementsOf(value)?.flatMap(({ waitsFor }) => waitsFor))
-    dependencies = [...named].filter(id => typeof id === 'string').map(dependencyOf)
+    // The uploads come last. One to a team that Ada has created offline is refused until that team
+    // is there, which must not fail her action.
+    dependencies = [...named]
+      .filter(id => typeof id === 'string')
+      .toSorted((a, b) => Number(a === 'file') - Number(b === 'file'))
+      .map(dependencyOf)
     parsed.set(value, dependencies)
   }
   return dependencies

@@ -28,10 +28,14 @@ export interface OutboxPolicy {
    */
   positionOf(write: KeyValue): number
   /**
-   * Returns the value in which each command that follows one of these refused writes is marked to
-   * fail, or `undefined` if that changes nothing.
+   * Returns the value in which each command that has relied on one of these refused writes or
+   * uploads is marked to fail, or `undefined` if that changes nothing.
    */
-  afterRefusals(write: KeyValue, refused: readonly RefusedWork[]): Uint8Array | undefined
+  afterRefusals(
+    write: KeyValue,
+    refused: readonly RefusedWork[],
+    uploads: readonly RefusedUpload[]
+  ): Uint8Array | undefined
   openJournal(environment: JournalEnvironment): Journal
 }
 
@@ -42,6 +46,22 @@ export interface RefusedWork {
   readonly madeAfter: number
   /** The position of the last command that was made before its refusal. */
   readonly refusedAfter: number
+}
+
+/**
+ * What the files' part offers beyond a `DevicePart`. An upload's *position* is a number that rises
+ * along the queue, and stays the same through reloads.
+ */
+export interface UploadQueue {
+  /** The positions of the uploads that are unsent and not refused. */
+  readonly pendingUploads: () => readonly number[]
+  readonly refusedUploads: () => readonly RefusedUpload[]
+}
+
+export interface RefusedUpload {
+  readonly position: number
+  /** The group of the file, which is named like a list. */
+  readonly group: string
 }
 
 export interface KeyValue {

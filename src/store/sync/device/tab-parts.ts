@@ -5,7 +5,7 @@
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import type { Dependency, Milestones } from '../../extension/policy.ts'
+import type { Dependency, Milestones, RefusedUpload, UploadQueue } from '../../extension/policy.ts'
 import { cell, until, type Live } from '../../support/live.ts'
 import type { DevicePart, PartWork } from '../../api/parts.ts'
 
@@ -33,6 +33,7 @@ export interface PartCount extends Pick<PartWork, 'state' | 'unsent' | 'refused'
   readonly name: string | undefined
   /** By {@link toMapKey}. */
   readonly key: string | undefined
+  readonly refusedUploads?: readonly RefusedUpload[] | undefined
 }
 
 /** Asks a tab. The answer to every question has the counts of its parts. */
@@ -129,9 +130,19 @@ export class TabParts {
       await Promise.allSettled(this.#parts.map(async part => part.verify?.()))
     else if (question !== 'count')
       for (const part of this.#parts) await part.erase?.(question === 'erase by force')
-    return this.#parts.map(({ kind, name, work }) => {
-      const { state, unsent, refused, key } = work.snapshot()
-      return { kind, name, state, unsent, refused, key: key && toMapKey(key) }
-    })
+    return this.#parts.map(
+      ({ kind, name, work, refusedUploads }: DevicePart & Partial<UploadQueue>) => {
+        const { state, unsent, refused, key } = work.snapshot()
+        return {
+          kind,
+          name,
+          state,
+          unsent,
+          refused,
+          key: key && toMapKey(key),
+          refusedUploads: refusedUploads?.()
+        }
+      }
+    )
   }
 }

@@ -17,9 +17,9 @@
  *
  * If a line of Ada's report is refused, "submit" must not run on the other lines. Holding it back
  * would block all her later actions, also one that cures the refusal. So it is sent with a mark, for
- * which a back end refuses it (`#markAfter`).
+ * which a back end refuses it (`#markAfter`). The same holds if the upload of her photo is refused.
  */
-import type { Dependency } from '../../extension/policy.ts'
+import type { Dependency, RefusedUpload } from '../../extension/policy.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { within } from '../../support/wait.ts'
 import type { Entries } from './entries.ts'
@@ -36,7 +36,13 @@ const silentTabMs = 1000
  * Asks one tab about its parts (`device/tab-parts.ts`). `{ sent }` resolves when the tab has done
  * the work of that dependency. `'count'` is used here only to learn that the tab is responsive.
  */
-type AskParts = (question: 'count' | { readonly sent: Dependency }) => Promise<unknown>
+type AskParts = (
+  question: 'count' | { readonly sent: Dependency }
+) => Promise<
+  readonly { readonly kind: string; readonly refusedUploads?: RefusedUploads | undefined }[]
+>
+
+type RefusedUploads = readonly RefusedUpload[]
 
 /**
  * The scopes of the ordinary writes that a dependent write has had to wait for. A *scope* is here a
@@ -79,8 +85,8 @@ export class DependentWrites {
   readonly #run: Dependencies
   readonly #entries: Entries
   readonly #steps: Steps
-  /** The writes whose earlier work has reached the server. */
-  readonly #released = new WeakSet<OutboxEntry>()
+  /** The writes whose wait has ended, each with the uploads that were refused at that time. */
+  readonly #released = new WeakMap<OutboxEntry, RefusedUploads>()
   /** The keys that wait, each with the function that wakes it. */
   readonly #wakeByKey = new Map<string, () => void>()
   /** The dependencies that each tab has yet to answer for. It gets no second question meanwhile. */
@@ -119,12 +125,16 @@ export class DependentWrites {
       if (entry.isDependent) this.#markAfter(refused, entry)
   }
 
-  /** Marks the actions of an unsent dependent write that have relied on one of these writes. */
+  /**
+   * Marks the actions of an unsent dependent write that have relied on one of these writes,
+   * or on an upload that was refused at its release.
+   */
   #markAfter(refused: readonly OutboxEntry[], entry: OutboxEntry): void {
     if (entry.mayBeStoredElsewhere || entry.stage !== 'waiting') return
     const reliedOn = refused.filter(({ madeAfter, refusedAfter }) => madeAfter < refusedAfter)
-    if (reliedOn.length === 0) return
-    const value = this.#run.platform.outboxPolicy?.afterRefusals(entry, reliedOn)
+    const uploads = this.#released.get(entry) ?? []
+    if (reliedOn.length === 0 && uploads.length === 0) return
+    const value = this.#run.platform.outboxPolicy?.afterRefusals(entry, reliedOn, uploads)
     if (value === undefined) return
     this.#entries.setValue(entry, value)
     this.#steps.storeAndShow(entry)
@@ -136,7 +146,7 @@ export class DependentWrites {
     if (this.#isReleased(entry) || this.#mayOvertake(entry)) return false
     if (this.#wakeByKey.has(entry.name)) return true
     if (this.#dependenciesOf(entry).length === 0 && this.#areEarlierWritesSent()) {
-      this.#released.add(entry)
+      this.#released.set(entry, [])
       return false
     }
     void this.#releaseInOrder(entry.name)
@@ -261,16 +271,16 @@ export class DependentWrites {
       const waiting = this.#waitingOf(name).filter(entry => !this.#isReleased(entry))
       if (waiting[0] === undefined) break
       const dependencies = this.#dependenciesOf(waiting[0])
+      const uploads: RefusedUpload[] = []
       for (const dependency of dependencies)
-        await (dependency.isPerTab === true
-          ? this.#untilTabsSent(name, dependency)
-          : this.#untilPartSent(name, dependency))
+        if (dependency.isPerTab === true) await this.#untilTabsSent(name, dependency)
+        else uploads.push(...(await this.#untilPartSent(name, dependency)))
       const areSent = this.#trackEarlierWrites()
       while (!areSent() && !this.#isStopped)
         await new Promise<void>(wake => this.#wakeByKey.set(name, wake))
       if (this.#isStopped) break
       for (const entry of waiting)
-        if (this.#dependsOnlyOn(entry, dependencies)) this.#released.add(entry)
+        if (this.#dependsOnlyOn(entry, dependencies)) this.#released.set(entry, uploads)
       this.#steps.send(name)
     }
     this.#wakeByKey.delete(name)
@@ -278,33 +288,39 @@ export class DependentWrites {
 
   /**
    * Waits for a part whose work all tabs share, such as the file queue. Any tab can say that the
-   * work is done, so the first answer counts, and a frozen tab does no harm.
+   * work is done, so the first answer counts, and a frozen tab does no harm. Resolves to the
+   * refused uploads of that part.
    */
-  async #untilPartSent(name: string, dependency: Dependency): Promise<void> {
+  async #untilPartSent(name: string, dependency: Dependency): Promise<RefusedUploads> {
     const { clock, connectivity } = this.#run
-    const answer = { isSent: false }
+    const answer: { refused?: RefusedUploads } = {}
     const { waitMsMax = Infinity } = dependency
     let sinceMs = clock.monotonicMs()
-    while (!answer.isSent && !this.#isStopped) {
+    while (answer.refused === undefined && !this.#isStopped) {
       // Time offline does not count towards `waitMsMax`.
       if (!connectivity.isReaching) sinceMs = clock.monotonicMs()
-      if (clock.monotonicMs() - sinceMs >= waitMsMax) return
+      if (clock.monotonicMs() - sinceMs >= waitMsMax) break
       for (const ask of this.tabs)
-        this.#askUnlessAsked(ask, dependency, () => (answer.isSent = true))
+        this.#askUnlessAsked(ask, dependency, refused => (answer.refused ??= refused))
       await within(clock, askAgainMs, wake => this.#wakeByKey.set(name, wake))
     }
+    return answer.refused ?? []
   }
 
   /** Asks a tab to say when the dependency's work is sent, unless that question is still open. */
-  #askUnlessAsked(ask: AskParts, dependency: Dependency, onSent: () => void): void {
-    const { id } = dependency
+  #askUnlessAsked(
+    ask: AskParts,
+    dependency: Dependency,
+    onSent: (refused: RefusedUploads) => void
+  ): void {
+    const { id, kind } = dependency
     const open = this.#openQuestions.get(ask) ?? new Set<string>()
     if (open.has(id)) return
     this.#openQuestions.set(ask, open.add(id))
     ask({ sent: dependency }).then(
-      () => {
+      parts => {
         open.delete(id)
-        onSent()
+        onSent(parts.filter(part => part.kind === kind).flatMap(part => part.refusedUploads ?? []))
         this.#wakeWaiters()
       },
       () => open.delete(id)

@@ -165,13 +165,13 @@ test('an action waits for a copy whose source another device is still uploading'
   expect(runs).toEqual(['with its file'])
 })
 
-test('a copy whose source does not come is listed after a minute, and the action goes on', async () => {
+test('a copy whose source does not come is listed after a minute, and its action fails', async () => {
   const { actions, files, runs, id } = await actionBehindCopy()
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 61_000, shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
-  await actions.answer(id)
+  expect((await actions.answer(id)).refusal).toMatchObject(code('failed'))
   expect(files.uploads().snapshot().unsent[0]?.refusal).toMatchObject(code('ERR_NOT_FOUND'))
-  expect(runs).toEqual(['without its file'])
+  expect(runs).toEqual([])
 })
 
 test('an action stays unsent while the files are closed, and goes on when they open', async () => {
@@ -213,13 +213,54 @@ test('an action is saving until it is stored, and two tabs that retry it make on
   expect([ids[0]?.length, ids[1]]).toEqual([1, ids[0]])
 })
 
-test('a refused file holds no action back, and is sent when a new ticket comes', async () => {
+test('an action fails with its refused upload, also after a reload, and a retry runs it', async () => {
+  const { state, peer, actions, files, open, runs } = await phone()
+  state.away.add('ada')
+  const receipt = await files.add('board:1', blobOf(1000))
+  await actions.send('like', null, { waitForFiles: false })
+  const id = await actions.send('submit', receipt)
+  await files.close()
+  state.mayWrite = false
+  state.away.clear()
+  // The refusal is on the disk before the peer can ask for it.
+  const alone = await open('ada')
+  await refusal(alone)
+  await alone.close()
+  await open('ada', { peer })
+  expect((await actions.answer(id)).refusal).toEqual({
+    code: 'failed',
+    reason: expect.stringContaining('a file of the list "board:1"')
+  })
+  expect(runs).toEqual(['like'])
+
+  const work = peer.parts().snapshot()[0]?.work
+  await (await until(() => work?.snapshot().problems[0])).retry()
+  await until(() => runs.length > 1)
+  expect(runs).toEqual(['like', 'without its file'])
+})
+
+test('an action fails if its refused upload is discarded, but not for a later file', async () => {
+  const { state, actions, files, runs } = await phone()
+  files.uploads().subscribe(({ unsent }) => {
+    for (const file of unsent) if (file.refusal) void files.discard(file).catch(() => undefined)
+  })
+  state.away.add('ada')
+  await actions.send('submit', await files.add('board:1', blobOf(1000)))
+  const receipt = await files.add('forbidden', blobOf(1000))
+  await files.add('board:1', blobOf(1000))
+  const id = await actions.send('submit', receipt)
+  state.away.clear()
+  expect((await actions.answer(id)).refusal).toMatchObject(code('failed'))
+  expect(runs).toEqual(['with its file'])
+})
+
+test('a refused file holds no later action back, and is sent when a new ticket comes', async () => {
   const { state, testing, peer, actions, files, runs, isStored } = await phone()
   state.mayWrite = false
   const receipt = await files.add('board:1', blobOf(1000))
+  expect(await refusal(files)).toMatchObject(code('ERR_FORBIDDEN'))
   await actions.answer(await actions.send('submit', receipt))
   expect(runs).toEqual(['without its file'])
-  expect(await refusal(files)).toMatchObject(code('ERR_FORBIDDEN'))
   state.mayWrite = true
   await testing.setGrants(peer, [...grants, { prefix: 'news', read: true }])
   await sent(files)
